@@ -26,6 +26,8 @@ type admission struct {
 	volume *volume
 	clock  replica.Clock
 	name   string // of this node
+	// spareBytes is the working memory of this node when it is full, or 0 if it is not known to be in a pod.
+	spareBytes atomic.Int64
 	// broadcast sends a notice to every peer, and hasPeers reports whether there are any.
 	broadcast func(peer.Notice, []byte)
 	hasPeers  func() bool
@@ -48,12 +50,14 @@ var _ replica.Gate = (*admission)(nil)
 func newAdmission(n *Node) *admission {
 	ledger := capacity.New(n.opts.Name, int64(n.opts.MemoryLimit))
 	ledger.SetHeapLimit(n.opts.HeapLimit)
-	return &admission{
+	a := &admission{
 		ledger: ledger, clock: n.clock, hasPeers: n.HasPeers, afterFunc: n.rt.AfterFunc,
 		wake:      func(r *replica.Replica) { n.replicas.shardOf(r.Partition()).Wake(r) },
 		broadcast: n.notifyMembers, volume: &n.volume, name: n.opts.Name, full: fullnessLog{logger: n.logger},
 		countProposed: func(r *replica.Replica, bytes int64) { n.replicas.shardOf(r.Partition()).countProposed(bytes) },
 	}
+	a.spareBytes.Store(capacity.SpareBytes(int64(n.opts.MemoryLimit), n.opts.HeapLimit))
+	return a
 }
 
 // tick runs every housekeepingInterval. v is nil until the node has joined a cluster.
@@ -218,6 +222,9 @@ func (a *admission) message(v capacity.Verdict) string {
 	case v.Resource == capacity.Commit:
 		return fmt.Sprintf("OOM the command writes %s to several partitions, and node %s has memory for %s: it was not executed; "+
 			"write less data in one call, or give the keys a common {hash tag}", mebibytes(v.Growth), v.Node, mebibytes(v.Limit))
+	case v.Resource == capacity.Working:
+		return fmt.Sprintf("OOM the command needs about %s of memory while it runs, and node %s has %s for it: it was not executed; "+
+			"let it work on less data, delete data, or give the nodes more memory", mebibytes(v.Growth), v.Node, mebibytes(v.Limit))
 	case v.Resource == capacity.Pinned:
 		return fmt.Sprintf("%s Node %s is writing a snapshot that holds %s, and its limit is %s: try again.",
 			command.ErrOOM, v.Node, mebibytes(v.Used), mebibytes(v.Limit))

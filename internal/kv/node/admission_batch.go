@@ -37,8 +37,11 @@ type batchAdmission struct {
 // Admit implements replica.Gate.
 func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) replica.Admission {
 	b := batchAdmission{admission: a, replica: r, partition: r.Partition()}
+	writes, b.result.Refused = a.refuseCostly(r, writes)
 	if a.spill != nil {
-		writes, b.result.Refused = a.refuseLargeColdWrites(r, writes)
+		var cold []*replica.Request
+		writes, cold = a.refuseLargeColdWrites(r, writes)
+		b.result.Refused = append(b.result.Refused, cold...)
 	}
 	mayAppend := !a.volume.logLimitReached() && !a.ledger.IsSpillBehind()
 	if !mayAppend || !b.admitAll(writes) {

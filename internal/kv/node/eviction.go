@@ -53,6 +53,7 @@ func newEviction(n *Node) *Eviction {
 func (n *Node) SetMemoryLimits(data uint64, heap int64) {
 	n.eviction.setOwnLimit(int64(data))
 	n.admission.ledger.SetHeapLimit(heap)
+	n.admission.spareBytes.Store(capacity.SpareBytes(int64(data), heap))
 	n.budget.SetMemoryLimit(data)
 	n.budget.SetHeapLimit(heap)
 }

@@ -138,7 +138,7 @@ const (
 	// BorrowedTimes marks the keys that a transaction writes at another partition's time in the future, so that a reset can find them.
 	BorrowedTimes = 8
 	// BoundedWork gives a JSON command one limit for all its work, and limits the memory of its filters. Before, each path and document has
-	// a limit of its own.
+	// a limit of its own. It also limits the work of glob patterns, and applies command.Cost to the commands of scripts.
 	BoundedWork = 8
 	// NumberedReports changes nothing in the log. A primary that writes it reads only the numbered reports of its standby.
 	NumberedReports = 8

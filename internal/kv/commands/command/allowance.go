@@ -23,6 +23,8 @@ const (
 	// smallReply is the size up to which a reply does not queue behind other reservations. The reply to a read inside a
 	// write is never dropped below this size, so that all replicas store the same commit record.
 	smallReply = MaxStoredReply
+	// maxForcedWork is the working memory up to which a read that cannot wait overdraws the budget without a limit.
+	maxForcedWork = 4 << 20
 	// MaxStoredReply is the size up to which a commit record holds the reply of its transaction.
 	MaxStoredReply = 64 << 10
 )
@@ -229,8 +231,11 @@ func (r *Reply) ReserveWork(more, limit int64) bool {
 	if a == nil {
 		return true
 	}
-	if a.reserveFor(forWork, more, !a.repeatable || r.growth == growGranted) {
+	// A large read that cannot wait fails, as it does if its reply does not fit.
+	mayFail := r.growth == growMeasured && r.working+more > maxForcedWork
+	if a.reserveFor(forWork, more, (!a.repeatable && !mayFail) || r.growth == growGranted) {
 		r.working += more
+		r.hasWorked = true
 		return true
 	}
 	a.touched.Store(true)

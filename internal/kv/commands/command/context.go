@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/batch"
+	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -193,6 +194,7 @@ func (c *Context) MarkUnchanged() { c.unchanged = true }
 func (c *Context) Buffer(n int) []byte {
 	if n > cap(c.scratch) {
 		if n > maxScratch {
+			heapguard.Before(n)
 			return make([]byte, n)
 		}
 		c.scratch = make([]byte, max(n, 2*cap(c.scratch)))

@@ -69,11 +69,6 @@ func CutOption(options [][]byte, name string) (rest [][]byte, found bool) {
 	return options, false
 }
 
-// Matches reports whether an element name matches the pattern.
-func (s *ElementScan) Matches(name []byte) bool {
-	return s.Pattern == nil || GlobMatch(s.Pattern, name)
-}
-
 // maxScanReply is the approximate size limit of an element scan's reply, regardless of COUNT.
 const maxScanReply = 32 << 20
 
@@ -81,10 +76,16 @@ const maxScanReply = 32 << 20
 type ScanResult struct {
 	n       int
 	replies Reply
+	glob    Glob
 }
 
 // NewScanResult returns an empty ScanResult backed by the scratch buffer.
-func (c *Context) NewScanResult() ScanResult { return ScanResult{replies: Reply{Buf: c.Scratch()}} }
+func (c *Context) NewScanResult(s *ElementScan) ScanResult {
+	return ScanResult{replies: Reply{Buf: c.Scratch()}, glob: c.NewGlob(s.Pattern)}
+}
+
+// Matches reports whether an element name matches the scan's pattern.
+func (r *ScanResult) Matches(name []byte) bool { return r.glob.pattern == nil || r.glob.Match(name) }
 
 // Add appends one part of an element, such as a field or its value, unless the reply is already too long.
 func (r *ScanResult) Add(part []byte) {
@@ -101,6 +102,10 @@ func (r *ScanResult) IsFull() bool { return len(r.replies.Buf) > maxScanReply }
 
 // ReplyScan writes the reply to a scan: the next cursor and the elements found.
 func (c *Context) ReplyScan(next uint64, f *ScanResult, r *Reply) {
+	if f.glob.IsExceeded() {
+		r.Error(ErrPatternTooSlow)
+		return
+	}
 	if !f.replies.IsError() {
 		r.Array(2)
 		var digits [20]byte

@@ -21,6 +21,14 @@ const maxGlobNesting = 1000
 type globMatcher struct {
 	skip  bool // backtracking to an earlier star cannot succeed
 	steps int  // remaining comparisons
+	// countsStars makes each star of a run a step.
+	countsStars bool
+}
+
+func (g *globMatcher) countStar() {
+	if g.countsStars {
+		g.steps--
+	}
 }
 
 // byteAt returns b[i], or 0 if i is out of range.
@@ -44,6 +52,7 @@ func (g *globMatcher) match(p, s []byte, nesting int) bool {
 		case '*':
 			for byteAt(p, 1) == '*' {
 				p = p[1:]
+				g.countStar()
 			}
 			if len(p) == 1 {
 				return true
@@ -81,6 +90,7 @@ func (g *globMatcher) match(p, s []byte, nesting int) bool {
 		if len(s) == 0 {
 			for byteAt(p, 0) == '*' {
 				p = p[1:]
+				g.countStar()
 			}
 			break
 		}

@@ -46,6 +46,13 @@ func (r *Reply) aggregate(kind byte, n int) {
 
 func (r *Reply) crlf() { r.Buf = append(r.Buf, '\r', '\n') }
 
+// constant adds a short encoded reply. Like all elements, it must not grow the buffer unchecked, because others would then use that room.
+func (r *Reply) constant(encoded string) {
+	if len(encoded) <= cap(r.Buf)-len(r.Buf) || r.grow(len(encoded)) {
+		r.Buf = append(r.Buf, encoded...)
+	}
+}
+
 // Int adds an integer.
 func (r *Reply) Int(n int64) {
 	if !r.hasRoom(n, 0) {
@@ -60,9 +67,9 @@ func (r *Reply) Int(n int64) {
 func (r *Reply) Bool(b bool) {
 	switch {
 	case r.Proto >= 3 && b:
-		r.Buf = append(r.Buf, "#t\r\n"...)
+		r.constant("#t\r\n")
 	case r.Proto >= 3:
-		r.Buf = append(r.Buf, "#f\r\n"...)
+		r.constant("#f\r\n")
 	case b:
 		r.Int(1)
 	default:
@@ -151,23 +158,27 @@ func (r *Reply) Double(f float64) {
 // Null adds a null value.
 func (r *Reply) Null() {
 	if r.Proto >= 3 {
-		r.Buf = append(r.Buf, "_\r\n"...)
+		r.constant("_\r\n")
 		return
 	}
-	r.Buf = append(r.Buf, "$-1\r\n"...)
+	r.constant("$-1\r\n")
 }
 
 // NullArray adds a null array.
 func (r *Reply) NullArray() {
 	if r.Proto >= 3 {
-		r.Buf = append(r.Buf, "_\r\n"...)
+		r.constant("_\r\n")
 		return
 	}
-	r.Buf = append(r.Buf, "*-1\r\n"...)
+	r.constant("*-1\r\n")
 }
 
 // Simple adds a simple string, which must not contain line breaks.
 func (r *Reply) Simple(s string) {
+	n := len("+\r\n") + len(s)
+	if n > cap(r.Buf)-len(r.Buf) && !r.grow(n) {
+		return
+	}
 	r.Buf = append(r.Buf, '+')
 	r.Buf = append(r.Buf, s...)
 	r.crlf()

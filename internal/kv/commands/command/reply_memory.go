@@ -3,6 +3,8 @@ package command
 import (
 	"slices"
 	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
 )
 
 const (
@@ -38,6 +40,7 @@ type metering struct {
 	limit     int        // if nonzero, overrides MaxReplyBytes
 	growth    growthPolicy
 	overdraws bool // see Lock.Overdraws
+	hasWorked bool // the current read has reserved working memory
 }
 
 // MarkUnread marks a reply that no client waits for.
@@ -116,6 +119,8 @@ func (r *Reply) grow(n int) bool {
 	case r.allowance == nil:
 		if r.growth != growAlways && need > smallReply {
 			r.Buf = append(make([]byte, 0, r.nextSize(need)), r.Buf...)
+		} else {
+			heapguard.Before(need) // for append
 		}
 		return true
 	case r.growth == growMeasured && need > r.doublingLimit():
@@ -175,6 +180,7 @@ func (r *Reply) resize(size int, force bool) bool {
 	if !r.allowance.reserve(cost, force) {
 		return false
 	}
+	heapguard.Before(size)
 	r.Buf = append(make([]byte, 0, size), r.Buf...)
 	if r.growth == growIfAllowed {
 		r.charged -= r.charged / int64(r.allowance.copies) // a write cannot wait for the old buffer to be collected
@@ -202,6 +208,7 @@ func (r *Reply) uncharge() {
 func (c *Call) runRead(ctx *Context) {
 	r := &c.Out
 	r.growth, r.start = growMeasured, 0
+	r.hasWorked = false
 	c.Run(ctx)
 	if r.skipped > 0 || r.charged > 0 {
 		c.finishRead(ctx)
@@ -234,7 +241,7 @@ func (c *Call) finishRead(ctx *Context) {
 			r.Error(ErrReplyTooLong)
 			return
 		case a == nil: // the reply's size is random and exceeded the limit only temporarily
-		case !r.resize(size, false):
+		case !r.resize(size, r.mayReplaceWork(size)):
 			c.Defer(ctx.Partition, int64(size))
 			return
 		}
@@ -247,6 +254,14 @@ func (c *Call) finishRead(ctx *Context) {
 	if a != nil {
 		a.recordSize(ctx.Partition, int64(len(r.Buf)), false)
 	}
+}
+
+// mayReplaceWork reports whether a reply may take the place of the working memory that its read has just released. That memory counts as
+// garbage, and would keep the reply from fitting at every attempt.
+func (r *Reply) mayReplaceWork(size int) bool {
+	a := r.allowance
+	cost := int64(size) * int64(a.copies)
+	return r.hasWorked && cost <= a.account.Budget().Available() && a.account.Reserved()+cost <= a.account.Window
 }
 
 // hasDroppableReply reports whether the command changes nothing when it has a long reply, so that an OOM error can replace the reply.

@@ -59,6 +59,9 @@ type Spec struct {
 	// pieces the call needs after earlier writes, so Call.Growth uses these bounds instead: bytes for this call, and limit for all
 	// such calls on the key together. It is called with the store's lock held.
 	Allocation func(st *store.Store, args [][]byte) (bytes, limit int64)
+	// Cost, if set, estimates what a call takes while it runs. It is for a command that collects elements, or can visit the same ones many
+	// times. It is called with the store's lock held.
+	Cost func(st *store.Store, args [][]byte) Cost
 	// Shorten, if set, removes from a call the data that the state already contains, so that it need not be written to
 	// the log. invalidates reports that the call may remove such data, on which other shortened calls rely. It is called
 	// with the store's lock held.

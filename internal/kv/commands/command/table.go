@@ -53,6 +53,9 @@ func (t *Table) register(s *Spec) {
 	}
 	s.ID, s.table = len(t.byID), t
 	s.deriveKeyRange()
+	if s.Cost != nil && !s.IsWrite() {
+		s.Run = s.withCost()
+	}
 	t.byID = append(t.byID, s)
 }
 

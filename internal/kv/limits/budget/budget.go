@@ -71,6 +71,7 @@ type Budget struct {
 	collecting atomic.Bool
 	collect    func()
 
+	spare     atomic.Int64 // the memory of the pod that neither the data nor the process needs
 	maxHeap   atomic.Int64 // 0: none; see heap.go
 	heapInUse func() int64
 
@@ -84,6 +85,7 @@ type Budget struct {
 // current data size.
 func New(memoryLimit uint64, data func() uint64) *Budget {
 	b := &Budget{data: data, collect: runtime.GC, heapInUse: heapInUse, maxWait: MaxWait}
+	b.spare.Store(Unlimited)
 	b.SetMemoryLimit(memoryLimit)
 	return b
 }
@@ -97,13 +99,14 @@ func (b *Budget) SetMemoryLimit(bytes uint64) {
 }
 
 // Capacity returns how many bytes may be reserved in total. The memory limit is three quarters of the pod's memory. The
-// budget gets half of the remaining quarter, and borrows three quarters of the limit that the data does not use.
+// budget gets half of the remaining quarter, and borrows three quarters of the limit that the data does not use. A small pod
+// has less than that half, because the process itself needs most of the quarter.
 func (b *Budget) Capacity() int64 {
 	limit := b.limit.Load()
 	if limit == 0 {
 		return Unlimited
 	}
-	return max(minCapacity, limit/6) + max(0, limit-int64(b.data()))/4*3
+	return max(minCapacity, min(limit/6, b.spare.Load())) + max(0, limit-int64(b.data()))/4*3
 }
 
 // OverdraftLimit returns the most that one consumer may reserve by force if it can be refused instead. On a full node, that is

@@ -61,6 +61,8 @@ const (
 	Entry
 	// Commit is the memory for the copies of one cross-partition commit.
 	Commit
+	// Working is the memory that a write needs while it is logged and applied.
+	Working
 )
 
 // Verdict is the decision about a write. The other fields are set for a refusal.

@@ -118,8 +118,9 @@ type conn struct {
 	tracking    *trackingState   // nil unless CLIENT TRACKING is on
 	nextTracker *tracking.Client // see trackTransaction
 
-	multi   *transaction // nil outside of MULTI
-	watched []command.Watched
+	multi       *transaction // nil outside of MULTI
+	watched     []command.Watched
+	watchedKeys map[string]bool // see isWatched
 
 	unblockReason atomic.Uint32 // any goroutine may set it
 	blocking      atomic.Pointer[blockingCommand]

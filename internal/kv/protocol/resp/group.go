@@ -144,6 +144,13 @@ func (c *conn) resolve(args [][]byte) *command.Spec {
 			"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 		return nil
 	}
+	if spec != nil && len(args) > maxNameArgs {
+		errMsg := argumentsError(spec, args)
+		if errMsg != "" {
+			c.rejection.Error(errMsg)
+			return nil
+		}
+	}
 	switch {
 	case spec == nil || spec.Flags&(command.ClusterOnly|command.Debugging) == 0:
 		return spec

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -52,6 +53,8 @@ func (c *conn) parseTracking(args [][]byte) (o trackingOptions, errMsg string) {
 // validate returns an error reply if the options conflict with each other or with the previous state.
 func (o *trackingOptions) validate(before *trackingState) string {
 	switch {
+	case len(o.prefixes) > maxTrackedPrefixes, before != nil && len(before.prefixes)+len(o.prefixes) > maxTrackedPrefixes:
+		return "ERR a connection can track at most " + strconv.Itoa(maxTrackedPrefixes) + " prefixes: use shorter ones, which cover more keys"
 	case !o.broadcast && len(o.prefixes) > 0:
 		return "ERR PREFIX option requires BCAST mode to be enabled"
 	case before != nil && before.broadcast != o.broadcast:

@@ -114,7 +114,7 @@ func (c *conn) reserveWatch(keys [][]byte) error {
 	m := &c.requests
 	need := m.watchBytes
 	for _, key := range keys {
-		need += argumentBytes + int64(len(key))*requestCopies
+		need += 2*argumentBytes + int64(len(key))*requestCopies
 	}
 	if need > requestCopies*maxRetainedInput && !m.watched.TryOverdraw(need-m.watched.Reserved()) {
 		return m.watched.Budget().Refuse(need)
@@ -128,7 +128,8 @@ func (c *conn) unwatchAll() {
 	if c.watched != nil {
 		c.isWatching.Store(false)
 	}
-	if c.watched = nil; c.requests.watchBytes > 0 {
+	c.watched, c.watchedKeys = nil, nil
+	if c.requests.watchBytes > 0 {
 		c.requests.watchBytes = 0
 		c.requests.watched.ReleaseAll()
 	}

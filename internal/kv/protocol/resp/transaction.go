@@ -276,12 +276,28 @@ func (c *conn) beginWatch(args [][]byte) {
 	}, forbidden: func() bool { return c.denies(watchSpec, args) }})
 }
 
+// isWatched reports whether a key is watched. It indexes the keys once they are too many to search.
+func (c *conn) isWatched(key []byte) bool {
+	const fewKeys = 32
+	if len(c.watched) < fewKeys {
+		return slices.ContainsFunc(c.watched, func(w command.Watched) bool { return bytes.Equal(w.Key, key) })
+	}
+	if c.watchedKeys == nil {
+		c.watchedKeys = map[string]bool{}
+		for _, w := range c.watched {
+			c.watchedKeys[string(w.Key)] = true
+		}
+	}
+	return c.watchedKeys[string(key)]
+}
+
 // watch adds a key to the watched keys unless it is already there.
 func (c *conn) watch(w command.Watched) {
-	for _, o := range c.watched {
-		if bytes.Equal(o.Key, w.Key) {
-			return
-		}
+	if c.isWatched(w.Key) {
+		return
+	}
+	if c.watchedKeys != nil {
+		c.watchedKeys[string(w.Key)] = true
 	}
 	c.watched = append(c.watched, w)
 	c.isWatching.Store(true)

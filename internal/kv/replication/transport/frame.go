@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
 )
 
 // A stream is a sequence of frames. All fixed-width numbers are little-endian.
@@ -191,6 +193,7 @@ func (fr *frameReader) payload(n int) ([]byte, error) {
 		if done >= n/8 {
 			size = n // doubling all the way would hold a large frame twice
 		}
+		heapguard.Before(min(n, size))
 		grown := make([]byte, min(n, size))
 		copy(grown, b)
 		b = grown

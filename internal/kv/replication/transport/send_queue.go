@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
 )
 
 // sendQueue queues records of one type for one peer. Records are encoded directly into their frames, so the byte limit
@@ -87,6 +89,7 @@ func (q *sendQueue) frameFor(size int) *frame {
 		f = q.startFrame()
 	}
 	if size > targetFrameBytes/4 { // for smaller records, append's growth is enough
+		heapguard.Before(size)
 		f.buf = slices.Grow(f.buf, size)
 	}
 	return f

@@ -50,6 +50,17 @@ func (t *Text) Len() int {
 	return t.directory.start(t.directory.len())
 }
 
+// LongestPiece returns the length of the longest piece, which is more than a few kilobytes only if it has a long string.
+func (t *Text) LongestPiece() (longest int) {
+	if t.directory == nil {
+		return len(t.window)
+	}
+	for i := range t.directory.len() {
+		longest = max(longest, t.directory.end(i)-t.directory.start(i))
+	}
+	return longest
+}
+
 // Root returns the whole document as a value.
 func (t *Text) Root() Value { return Value{text: t, end: t.Len()} }
 

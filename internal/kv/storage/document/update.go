@@ -1,6 +1,10 @@
 package document
 
-import "math"
+import (
+	"math"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
+)
 
 // Update describes how to store a new or edited document.
 type Update struct {
@@ -44,6 +48,7 @@ func (t *Text) update(splices *spliceCursor, size int) Update {
 	for !splices.isDone {
 		first, last, n, size := old.firstRun(*splices)
 		t.work.add(rewriteWork * size)
+		heapguard.Before(size)
 		text := t.appendSpliced(make([]byte, 0, size), old.start(first), old.end(last), splices, n)
 		run := Run{Index: first, Count: last + 1 - first}
 		d, run.Pieces = d.appendMoved(old, kept, first).appendCut(text, old.at(first).depth)

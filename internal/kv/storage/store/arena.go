@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
 )
 
 const (
@@ -197,6 +198,7 @@ func (a *arena) vacantNumber() (n uint32) {
 func (a *arena) addChunk(size int, epoch uint32) uint32 {
 	n := a.vacantNumber()
 	size = allocatedSize(size)
+	heapguard.Before(size)
 	a.chunks[n] = chunk{data: make([]byte, 0, size), epoch: epoch, minSlot: ring.Slots}
 	a.allocated += int64(size)
 	a.sincePass += int64(size)

@@ -3,6 +3,8 @@ package tree
 import (
 	"encoding/binary"
 	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
 )
 
 // leaf is a node that holds elements. In a large collection most elements have the same length, which is then stored
@@ -182,6 +184,7 @@ func buildLeaf(pieces ...leafRange) leaf {
 		format = byteLengths
 	}
 	size := leafHeader + n*lengthWidth(format) + bytes
+	heapguard.Before(size)
 	out := slices.Grow(leaf(nil), size)[:size]
 	binary.LittleEndian.PutUint16(out, uint16(n))
 	binary.LittleEndian.PutUint16(out[2:], uint16(format))
@@ -203,6 +206,7 @@ func buildLeaf(pieces ...leafRange) leaf {
 func singleElementLeaf(element []byte) leaf {
 	format := min(len(element), wordLengths)
 	size := leafHeader + lengthWidth(format) + len(element)
+	heapguard.Before(size)
 	out := slices.Grow(leaf(nil), size)[:size]
 	binary.LittleEndian.PutUint16(out, 1)
 	binary.LittleEndian.PutUint16(out[2:], uint16(format))

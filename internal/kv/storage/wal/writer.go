@@ -9,6 +9,7 @@ import (
 	"time"
 	"weak"
 
+	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
 
@@ -211,6 +212,7 @@ func (w *writer) growBuffer(n int) {
 		if large := w.largeBuf.Value(); large != nil && need <= cap(*large) {
 			w.buf = append(*large, w.buf...)
 		}
+		heapguard.Before(need - cap(w.buf))
 		w.buf, w.largeBuf = slices.Grow(w.buf, n), weak.Pointer[[]byte]{}
 	}
 }

@@ -20,6 +20,9 @@ const (
 	manyItems = "O(N*F) for N items and F sub-filters"
 )
 
+// errorBytes is the memory for an item that a full filter answers with an error, while the reply grows.
+const errorBytes = 300
+
 // Commands lists the Bloom filter commands. Since is a version of Redis's Bloom module.
 var Commands = []*command.Spec{
 	{
@@ -42,11 +45,13 @@ var Commands = []*command.Spec{
 	{
 		Name: "bf.madd", Arity: -3, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(inserts), Run: mAdd.run, Length: mAdd.length, Allocation: mAdd.allocation,
+		Cost: command.CostPerArgument(errorBytes),
 		Docs: command.Docs{Syntax: "key item [item ...]", Since: "1.0.0", Complexity: manyItems, Summary: "BF.ADD for several items."},
 	},
 	{
 		Name: "bf.insert", Arity: -4, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(inserts), Run: insert.run, Length: insert.length, Allocation: insert.allocation,
+		Cost: command.CostPerArgument(errorBytes),
 		Docs: command.Docs{
 			Syntax: "key [CAPACITY capacity] [ERROR error_rate] [EXPANSION expansion] [NOCREATE] [NONSCALING] ITEMS item [item ...]",
 			Since:  "1.0.0", Complexity: manyItems,

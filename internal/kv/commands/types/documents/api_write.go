@@ -60,6 +60,10 @@ func newWriteSpec(name string, action Action) *command.Spec {
 		Name: name, Arity: -5, Format: format, Flags: command.Write | command.Internal, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate), Run: action.run,
 	}
+	s.Cost = subtreeCost
+	if action == Merge {
+		s.Cost = editing{merges: true}.cost
+	}
 	if action != Delete {
 		s.Flags, s.Multiplies = s.Flags|command.DenyOOM, pathMultiplies
 		s.Length, s.LegacyLength = addsValue.length, addsValue.legacyLength

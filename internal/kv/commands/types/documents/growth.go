@@ -6,7 +6,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
-	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -110,9 +109,8 @@ func (e *estimator) growth(st *store.Store, key, spelling []byte, each int) int6
 	}
 	const minMatchBytes = len("0,")
 	count := added / int64(minMatchBytes)
-	if it, _ := st.Get(key); it.Exists() && it.Kind == store.Document {
-		d := keyspace.OpenDocument(st, key, it)
-		text := d.Text()
+	text := textAt(st, key)
+	if text != nil {
 		text.CountWork(e.work)
 		search := document.NewSearch(text)
 		search.PairwiseInequality = e.pairwiseInequality

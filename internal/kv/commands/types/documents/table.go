@@ -34,6 +34,7 @@ var Commands = []*command.Spec{
 		Name: "json.set", Arity: -4, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(updates), Run: set,
 		Length: addsArguments.length, LegacyLength: addsArguments.legacyLength, Multiplies: pathMultiplies,
+		Cost: subtreeCost,
 		Docs: command.Docs{
 			Syntax: "key path value [NX | XX]", Since: "1.0.0", Complexity: "O(N) for a value of N bytes",
 			Summary: "Stores a JSON document, replaces the values at a path, or adds a member to an object. NX requires that the path " +
@@ -45,6 +46,7 @@ var Commands = []*command.Spec{
 		Name: "json.mset", Arity: -4, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.AllKeys(3, updates), Run: mSet,
 		Length: addsTriples.length, LegacyLength: addsTriples.legacyLength, Multiplies: anyPathMultiplies,
+		Cost: triplesCost,
 		Docs: command.Docs{
 			Syntax: "key path value [key path value ...]", Since: "2.6.0", Complexity: "O(N) for N bytes of values",
 			Summary:    "JSON.SET for several keys or paths. If one fails, none has an effect.",
@@ -55,6 +57,7 @@ var Commands = []*command.Spec{
 		Name: "json.merge", Arity: 4, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(updates), Run: merge,
 		Length: addsArguments.length, LegacyLength: addsArguments.legacyLength, Multiplies: pathMultiplies,
+		Cost: editing{merges: true}.cost,
 		Docs: command.Docs{
 			Syntax: "key path value", Since: "2.6.0", Complexity: "O(N) for a patch of N bytes",
 			Summary: "Applies a JSON merge patch (RFC 7396) to the values at a path.",
@@ -73,6 +76,7 @@ var Commands = []*command.Spec{
 	{
 		Name: "json.mget", Arity: -3, Format: format, Group: group, Flags: command.ReadOnly, Scope: command.Keys, Merge: command.MergeByKey,
 		KeySpecs: []command.KeySpec{{Flags: reads, Begin: 1, Last: -2, Step: 1}}, Run: mGet,
+		Cost: command.CostPerArgument(openBytes),
 		Docs: command.Docs{
 			Syntax: "key [key ...] path", Since: "1.0.0", Complexity: "O(N) for a reply of N bytes",
 			Summary:    "JSON.GET of one path in several keys, with null for each key that lacks it.",
@@ -82,6 +86,7 @@ var Commands = []*command.Spec{
 	{
 		Name: "json.del", Arity: -2, Format: format, Group: group, Flags: shrinks, Scope: command.Key,
 		KeySpecs: command.OneKey(deletes), Run: del,
+		Cost: subtreeCost,
 		Docs: command.Docs{
 			Syntax: "key [path]", Since: "1.0.0", Complexity: perMatch,
 			Summary: "Deletes the values at a path, and the key if nothing is left of its document. Returns their number.",
@@ -90,6 +95,7 @@ var Commands = []*command.Spec{
 	{
 		Name: "json.forget", Arity: -2, Format: format, Group: group, Flags: shrinks, Scope: command.Key,
 		KeySpecs: command.OneKey(deletes), Run: del,
+		Cost: subtreeCost,
 		Docs: command.Docs{
 			Syntax: "key [path]", Since: "1.0.0", Complexity: perMatch,
 			Summary: "The same as JSON.DEL.",
@@ -98,6 +104,7 @@ var Commands = []*command.Spec{
 	{
 		Name: "json.clear", Arity: -2, Format: format, Group: group, Flags: shrinks, Scope: command.Key,
 		KeySpecs: command.OneKey(updates), Run: clearValues,
+		Cost: editing{}.cost,
 		Docs: command.Docs{
 			Syntax: "key [path]", Since: "2.0.0", Complexity: perMatch,
 			Summary: "Empties the arrays and objects at a path, and sets the numbers to 0. Returns how many values have changed.",
@@ -115,6 +122,7 @@ var Commands = []*command.Spec{
 		Name: "json.toggle", Arity: 3, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(updates | command.KeyAccess), Run: toggle,
 		Length: addsLetter.length, LegacyLength: addsLetter.legacyLength, Multiplies: pathMultiplies,
+		Cost: editing{}.cost,
 		Docs: command.Docs{
 			Syntax: "key path", Since: "2.0.0", Complexity: perMatch,
 			Summary: "Negates the booleans at a path. Returns their new values.",
@@ -124,6 +132,7 @@ var Commands = []*command.Spec{
 		Name: "json.numincrby", Arity: 4, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(updates | command.KeyAccess), Run: arithmetic(document.Number.Add),
 		Length: addsDigits.length, LegacyLength: addsDigits.legacyLength, Multiplies: pathMultiplies,
+		Cost: editing{}.cost,
 		Docs: command.Docs{
 			Syntax: "key path value", Since: "1.0.0", Complexity: perMatch,
 			Summary: "Adds to the numbers at a path. Returns their new values.",
@@ -133,6 +142,7 @@ var Commands = []*command.Spec{
 		Name: "json.nummultby", Arity: 4, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(updates | command.KeyAccess), Run: arithmetic(document.Number.Multiply),
 		Length: addsDigits.length, LegacyLength: addsDigits.legacyLength, Multiplies: pathMultiplies,
+		Cost: editing{}.cost,
 		Docs: command.Docs{
 			Syntax: "key path value", Since: "1.0.0", Complexity: perMatch,
 			Summary: "Multiplies the numbers at a path. Returns their new values.",
@@ -142,6 +152,7 @@ var Commands = []*command.Spec{
 		Name: "json.strappend", Arity: -3, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(inserts), Run: strAppend,
 		Length: addsArguments.length, LegacyLength: addsArguments.legacyLength, Multiplies: pathMultiplies,
+		Cost: editing{}.cost,
 		Docs: command.Docs{
 			Syntax: "key [path] value", Since: "1.0.0", Complexity: "O(N) for a string of N bytes",
 			Summary: "Appends a JSON string to the strings at a path. Returns their new lengths.",
@@ -159,6 +170,7 @@ var Commands = []*command.Spec{
 		Name: "json.arrappend", Arity: -4, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(inserts), Run: arrAppend,
 		Length: addsArguments.length, LegacyLength: addsArguments.legacyLength, Multiplies: pathMultiplies,
+		Cost: editing{}.cost,
 		Docs: command.Docs{
 			Syntax: "key path value [value ...]", Since: "1.0.0", Complexity: perMatch,
 			Summary: "Appends values to the arrays at a path. Returns their new lengths.",
@@ -168,6 +180,7 @@ var Commands = []*command.Spec{
 		Name: "json.arrinsert", Arity: -5, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(inserts), Run: arrInsert,
 		Length: addsArguments.length, LegacyLength: addsArguments.legacyLength, Multiplies: pathMultiplies,
+		Cost: editing{}.cost,
 		Docs: command.Docs{
 			Syntax: "key path index value [value ...]", Since: "1.0.0", Complexity: perMatch,
 			Summary: "Inserts values before an index of the arrays at a path. Returns their new lengths.",
@@ -192,6 +205,7 @@ var Commands = []*command.Spec{
 	{
 		Name: "json.arrpop", Arity: -2, Format: format, Group: group, Flags: shrinks, Scope: command.Key,
 		KeySpecs: command.OneKey(deletes | command.KeyAccess), Run: arrPop,
+		Cost: editing{pops: true}.cost,
 		Docs: command.Docs{
 			Syntax: "key [path [index]]", Since: "1.0.0", Complexity: perMatch,
 			Summary: "Removes and returns an element of each array at a path, by default the last.",
@@ -200,6 +214,7 @@ var Commands = []*command.Spec{
 	{
 		Name: "json.arrtrim", Arity: 5, Format: format, Group: group, Flags: shrinks, Scope: command.Key,
 		KeySpecs: command.OneKey(deletes), Run: arrTrim,
+		Cost: editing{}.cost,
 		Docs: command.Docs{
 			Syntax: "key path start stop", Since: "1.0.0", Complexity: perMatch,
 			Summary: "Keeps only a range of each array at a path. Returns their new lengths.",

@@ -147,3 +147,14 @@ func (a *area) find(c *command.Context, set *keyspace.SortedSet, limit int) (fou
 	}
 	return found
 }
+
+// matchBytes is the memory for a match, while their list grows.
+const matchBytes = 160
+
+// candidates returns the number of members that find visits without a limit.
+func (a *area) candidates(set *keyspace.SortedSet) (n int64) {
+	for _, s := range a.spans() {
+		n += int64(set.CountBelowScore(float64(s.to), false) - set.CountBelowScore(float64(s.from), false))
+	}
+	return n
+}

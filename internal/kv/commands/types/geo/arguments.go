@@ -71,6 +71,9 @@ type search struct {
 
 	store          []byte // destination key; nil to reply with the result
 	storeDistances bool   // store distances as the scores
+
+	mayStore bool          // GEORADIUS or GEORADIUSBYMEMBER, and not their read-only variants
+	cost     *command.Cost // if it is set, run only fills it in
 }
 
 // searchSyntax describes the options that a search command accepts.

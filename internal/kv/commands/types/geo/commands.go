@@ -2,6 +2,7 @@ package geo
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strconv"
 
@@ -69,7 +70,7 @@ func addCoordinate(r *command.Reply, f float64) {
 		r.Bulk(text)
 		return
 	}
-	r.Buf = append(append(append(r.Buf, ','), text...), "\r\n"...)
+	r.Raw(slices.Concat([]byte(","), text, []byte("\r\n")))
 }
 
 func addPoint(r *command.Reply, p point) {
@@ -150,7 +151,11 @@ func geoSearch(c *command.Context, args [][]byte, r *command.Reply) {
 
 // GEOSEARCHSTORE destination source FROM... BY... [options]
 func geoSearchStore(c *command.Context, args [][]byte, r *command.Reply) {
-	s := search{store: args[1]}
+	search{}.searchAndStore(c, args, r)
+}
+
+func (s search) searchAndStore(c *command.Context, args [][]byte, r *command.Reply) {
+	s.store = args[1]
 	if set, ok := c.SortedSet(args[2], r); ok &&
 		s.parse(args[3:], searchSyntax{name: "GEOSEARCHSTORE", hasShapeOptions: true, hasDestination: true}, r) {
 		s.run(c, &set, r)
@@ -159,27 +164,30 @@ func geoSearchStore(c *command.Context, args [][]byte, r *command.Reply) {
 
 // GEORADIUS key longitude latitude radius unit [options]
 func geoRadius(stores bool) func(c *command.Context, args [][]byte, r *command.Reply) {
-	return func(c *command.Context, args [][]byte, r *command.Reply) {
-		set, ok := c.SortedSet(args[1], r)
-		if !ok {
-			return
-		}
-		var s search
-		if s.center, ok = pointArgs(args[2:], r); ok && s.parseRadius(args[4:], r) &&
-			s.parse(args[6:], searchSyntax{name: "STORE option in GEORADIUS", hasStoreOption: stores}, r) {
-			s.run(c, &set, r)
-		}
+	return search{mayStore: stores}.aroundPoint
+}
+
+func (s search) aroundPoint(c *command.Context, args [][]byte, r *command.Reply) {
+	set, ok := c.SortedSet(args[1], r)
+	if !ok {
+		return
+	}
+	s.center, ok = pointArgs(args[2:], r)
+	if ok && s.parseRadius(args[4:], r) && s.parse(args[6:], searchSyntax{name: "STORE option in GEORADIUS", hasStoreOption: s.mayStore}, r) {
+		s.run(c, &set, r)
 	}
 }
 
 // GEORADIUSBYMEMBER key member radius unit [options]
 func geoRadiusByMember(stores bool) func(c *command.Context, args [][]byte, r *command.Reply) {
-	return func(c *command.Context, args [][]byte, r *command.Reply) {
-		s := search{member: args[2]}
-		if set, ok := c.SortedSet(args[1], r); ok && s.parseRadius(args[3:], r) &&
-			s.parse(args[5:], searchSyntax{name: "STORE option in GEORADIUS", hasStoreOption: stores}, r) {
-			s.run(c, &set, r)
-		}
+	return search{mayStore: stores}.aroundMember
+}
+
+func (s search) aroundMember(c *command.Context, args [][]byte, r *command.Reply) {
+	s.member = args[2]
+	if set, ok := c.SortedSet(args[1], r); ok && s.parseRadius(args[3:], r) &&
+		s.parse(args[5:], searchSyntax{name: "STORE option in GEORADIUS", hasStoreOption: s.mayStore}, r) {
+		s.run(c, &set, r)
 	}
 }
 
@@ -195,9 +203,20 @@ func (s *search) run(c *command.Context, set *keyspace.SortedSet, r *command.Rep
 			}
 			s.center = pointOf(score)
 		}
-		if found = s.orderedMatches(c, set); c.ShouldOffload(0) {
+		if s.cost != nil {
+			s.cost.Memory = s.memory(set)
 			return
 		}
+		var ok bool
+		found, ok = s.matches(c, set, r)
+		defer r.ReleaseWork()
+		if !ok {
+			return
+		}
+		found = s.order(found)
+	}
+	if s.cost != nil {
+		return
 	}
 	if s.store != nil {
 		s.storeResult(c, found, r)
@@ -206,13 +225,49 @@ func (s *search) run(c *command.Context, set *keyspace.SortedSet, r *command.Rep
 	s.reply(found, r)
 }
 
-// orderedMatches returns the members in the area, in reply order and truncated to the limit.
-func (s *search) orderedMatches(c *command.Context, set *keyspace.SortedSet) []match {
-	scanLimit := 0
+// fewMembers is the number of matches up to which their memory is not counted.
+const fewMembers = 10_000
+
+// matches returns the members in the area, and reserves their memory. If it returns false, it has written an error, or the command must
+// be offloaded.
+func (s *search) matches(c *command.Context, set *keyspace.SortedSet, r *command.Reply) (found []match, ok bool) {
+	limit := math.MaxInt
 	if s.any {
-		scanLimit = int(s.limit)
+		limit = int(s.limit)
 	}
-	found := s.find(c, set, scanLimit)
+	found = s.find(c, set, min(limit, fewMembers))
+	if len(found) == fewMembers && limit > fewMembers {
+		bytes := s.memory(set)
+		if !r.ReserveWork(bytes, bytes) {
+			r.Error(command.ErrNoWorkingMemory)
+			return nil, false
+		}
+		found = s.find(c, set, limit)
+	}
+	return found, !c.ShouldOffload(0)
+}
+
+// memory estimates the working memory of the search.
+func (s *search) memory(set *keyspace.SortedSet) int64 {
+	if set.Len() < fewMembers {
+		return 0
+	}
+	if s.any {
+		return min(s.candidates(set), s.limit) * matchBytes
+	}
+	return s.candidates(set) * matchBytes
+}
+
+// costOf returns the Spec.Cost of a write, which it runs only until the area is known.
+func costOf(run func(search, *command.Context, [][]byte, *command.Reply)) func(*store.Store, [][]byte) command.Cost {
+	return func(st *store.Store, args [][]byte) (cost command.Cost) {
+		run(search{mayStore: true, cost: &cost}, &command.Context{Store: st}, args, new(command.Reply))
+		return cost
+	}
+}
+
+// order puts matches in the order of the reply, and truncates them to the limit.
+func (s *search) order(found []match) []match {
 	if !s.sorted && (s.limit == 0 || s.any) {
 		s.sortByCell(found)
 	} else {

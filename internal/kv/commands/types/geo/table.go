@@ -81,6 +81,7 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: command.SourceAndDestination(command.KeyOW|command.KeyUpdate, command.KeyRO|command.KeyAccess),
 		Run:      geoSearchStore, Length: storeLength,
+		Cost: costOf(search.searchAndStore),
 		Docs: command.Docs{
 			Syntax: "destination source " + shapeSyntax + "[ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
 			Since:  "6.2.0", Complexity: searchComplexity,
@@ -93,6 +94,7 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: keyAndStore(6),
 		Run:      geoRadius(true), Length: radiusLength,
+		Cost: costOf(search.aroundPoint),
 		Docs: command.Docs{
 			Syntax: "key longitude latitude radius <M | KM | FT | MI> " + optionsSyntax + " [STORE key | STOREDIST key]",
 			Since:  "3.2.0", Complexity: searchComplexity,
@@ -117,6 +119,7 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: keyAndStore(5),
 		Run:      geoRadiusByMember(true), Length: radiusLength,
+		Cost: costOf(search.aroundMember),
 		Docs: command.Docs{
 			Syntax: "key member radius <M | KM | FT | MI> " + optionsSyntax + " [STORE key | STOREDIST key]",
 			Since:  "3.2.0", Complexity: searchComplexity,

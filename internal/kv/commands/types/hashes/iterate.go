@@ -64,9 +64,9 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	if c.ShouldOffload(min(opts.Count, h.LenUpperBound())) {
 		return
 	}
-	found := c.NewScanResult()
+	found := c.NewScanResult(&opts)
 	next := h.Scan(opts.Cursor, opts.Count, func(f keyspace.Field) bool {
-		if !opts.Matches(f.Name) {
+		if !found.Matches(f.Name) {
 			return true
 		}
 		found.Add(f.Name)

@@ -179,6 +179,7 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      randomField,
+		Cost:     command.RandomElementsCost,
 		Docs: command.Docs{
 			Syntax: "key [count [WITHVALUES]]",
 			Since:  "6.2.0", Complexity: "O(N) for N fields returned",
@@ -192,6 +193,7 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      scan,
+		Cost:     command.ElementScanCost,
 		Docs: command.Docs{
 			Syntax: "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
 			Since:  "2.8.0", Complexity: "O(1) per call, O(N) for a full scan of N fields",

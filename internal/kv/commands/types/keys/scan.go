@@ -78,6 +78,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	found, visited, others := 0, 0, 0
+	glob := c.NewGlob(o.pattern)
 	keys := r.Nested(c.Scratch())
 	count, next := int(min(o.count, math.MaxInt32)), cursor
 	for again := true; again; again = next != 0 && others > 0 && visited-others < count && visited < maxScanVisits {
@@ -88,7 +89,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 				others++
 				return true
 			}
-			if o.pattern != nil && !command.GlobMatch(o.pattern, key) || it.Expired(c.Now) || !o.isKind(it) {
+			if (o.pattern != nil && !glob.Match(key)) || it.Expired(c.Now) || !o.isKind(it) {
 				return true
 			}
 			found++
@@ -97,6 +98,10 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 		})
 	}
 	c.KeepScratch(keys.Buf)
+	if glob.IsExceeded() {
+		r.Error(command.ErrPatternTooSlow)
+		return
+	}
 	r.Array(2)
 	var digits [20]byte
 	if next = c.CursorAfter(next); next != 0 {
@@ -125,11 +130,11 @@ func keys(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	all := string(args[1]) == "*"
-	found := 0
+	found, glob := 0, c.NewGlob(args[1])
 	keys := r.Nested(c.Scratch())
 	collect := func(stored []byte, it store.Item) bool {
 		database, key := ring.ParseStoredKey(stored)
-		if database == c.Database && !it.Expired(c.Now) && (all || command.GlobMatch(args[1], key)) {
+		if database == c.Database && !it.Expired(c.Now) && (all || glob.Match(key)) {
 			found++
 			keys.Bulk(key)
 		}
@@ -139,6 +144,10 @@ func keys(c *command.Context, args [][]byte, r *command.Reply) {
 		next = c.ScanKeys(next, 1000, collect)
 	}
 	c.KeepScratch(keys.Buf)
+	if glob.IsExceeded() {
+		r.Error(command.ErrPatternTooSlow)
+		return
+	}
 	r.Array(found)
 	r.Join(&keys)
 }

@@ -91,6 +91,13 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 	if errMsg == "" {
 		errMsg = x.checkRunnable(spec, args)
 	}
+	if errMsg == "" {
+		errMsg = x.checkCost(spec, args)
+		if errMsg != "" {
+			r.Error(errMsg)
+			return maxSteps / 4 // the estimate may have taken long
+		}
+	}
 	if errMsg != "" {
 		r.Error(x.c.ErrorText(errMsg))
 		return x.refusalCost(spec)

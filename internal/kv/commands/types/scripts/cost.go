@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -132,3 +133,32 @@ func scanCount(args [][]byte) int64 {
 	}
 	return count
 }
+
+// errWorkingMemory is the error for a command whose working memory is too large for the node that logged the script.
+const errWorkingMemory = "OOM the command needs more memory while it runs than this node has for a script: let it work on less data"
+
+// checkCost returns the error for a command that a leader would refuse outside a script, or "". A leader cannot see the commands of a script,
+// so the script's limit on memory, which is half of a small budget, stands for the room that the replicas have.
+func (x *execution) checkCost(spec *command.Spec, args [][]byte) string {
+	if !x.c.Allows(formats.BoundedWork) || x.c.Workspace != nil {
+		return ""
+	}
+	isTight := x.limits.memoryBytes() < lua.DefaultBytes
+	if !isTight && (!spec.IsWrite() || spec.Group == "json") { // these check their work themselves
+		return ""
+	}
+	cost := spec.CostOf(x.c.Store, args)
+	if !isTight || cost.Refusal != "" {
+		return cost.Refusal
+	}
+	if spec.IsWrite() {
+		cost.Memory += spec.StringBytes(x.c.Store, args)
+	}
+	if cost.Memory > max(2*x.limits.memoryBytes()-minWorkingBytes, minWorkingBytes) {
+		return errWorkingMemory
+	}
+	return ""
+}
+
+// minWorkingBytes is the working memory that every node has.
+const minWorkingBytes = 16 << 20

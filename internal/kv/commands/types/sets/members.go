@@ -116,9 +116,9 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	if c.ShouldOffload(min(opts.Count, set.LenUpperBound())) {
 		return
 	}
-	found := c.NewScanResult()
+	found := c.NewScanResult(&opts)
 	next := set.Scan(opts.Cursor, opts.Count, func(member []byte) bool {
-		if opts.Matches(member) {
+		if found.Matches(member) {
 			found.Add(member)
 		}
 		return !found.IsFull()

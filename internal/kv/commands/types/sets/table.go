@@ -92,6 +92,7 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      scan,
+		Cost:     command.ElementScanCost,
 		Docs: command.Docs{
 			Syntax: "key cursor [MATCH pattern] [COUNT count]",
 			Since:  "2.8.0", Complexity: "O(N) for a count of N",
@@ -116,6 +117,7 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      randomMember,
+		Cost:     command.RandomElementsCost,
 		Docs: command.Docs{
 			Syntax: "key [count]",
 			Since:  "1.0.0", Complexity: "O(N) for N members",
@@ -128,6 +130,7 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      inter,
+		Cost:     visits(interVisits).from(1),
 		Docs: command.Docs{
 			Syntax: "key [key ...]",
 			Since:  "1.0.0", Complexity: "O(N*M) for M sets and N members in the smallest",
@@ -141,6 +144,7 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: []command.KeySpec{{Flags: command.KeyRO | command.KeyAccess, Begin: 1, Step: 1, ByCount: true}},
 		Run:      interCount,
+		Cost:     interCountCost,
 		Docs: command.Docs{
 			Syntax: "numkeys key [key ...] [LIMIT limit]",
 			Since:  "7.0.0", Complexity: "O(N*M) for M sets and N members in the smallest",
@@ -153,6 +157,7 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: storeKeySpecs(command.KeyRW | command.KeyUpdate),
 		Run:      interStore, Length: interLength,
+		Cost: visits(interVisits).from(2),
 		Docs: command.Docs{
 			Syntax: "destination key [key ...]",
 			Since:  "1.0.0", Complexity: "O(N*M) for M sets and N members in the smallest",
@@ -165,6 +170,7 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      union,
+		Cost:     unionCost,
 		Docs: command.Docs{
 			Syntax: "key [key ...]",
 			Since:  "1.0.0", Complexity: "O(N) for N members in all sets",
@@ -178,6 +184,7 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: storeKeySpecs(command.KeyOW | command.KeyUpdate),
 		Run:      unionStore, Length: unionLength,
+		Cost: visits(unionVisits).from(2),
 		Docs: command.Docs{
 			Syntax: "destination key [key ...]",
 			Since:  "1.0.0", Complexity: "O(N) for N members in all sets",
@@ -190,6 +197,7 @@ var Commands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      diff,
+		Cost:     visits(diffVisits).from(1),
 		Docs: command.Docs{
 			Syntax: "key [key ...]",
 			Since:  "1.0.0", Complexity: "O(N*M) for M sets and N members in the first",
@@ -203,6 +211,7 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: storeKeySpecs(command.KeyOW | command.KeyUpdate),
 		Run:      diffStore, Length: diffLength,
+		Cost: visits(diffVisits).from(2),
 		Docs: command.Docs{
 			Syntax: "destination key [key ...]",
 			Since:  "1.0.0", Complexity: "O(N*M) for M sets and N members in the first",

@@ -100,6 +100,7 @@ var memberCommands = []*command.Spec{
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      scan,
+		Cost:     command.ElementScanCost,
 		Docs: command.Docs{
 			Syntax: "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
 			Since:  "2.8.0", Complexity: "O(M) for a count of M",
@@ -113,6 +114,7 @@ var memberCommands = []*command.Spec{
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      randomMember,
+		Cost:     command.RandomElementsCost,
 		Docs: command.Docs{
 			Syntax: "key [count [WITHSCORES]]",
 			Since:  "6.2.0", Complexity: "O(M*log(N)) for M members to return",

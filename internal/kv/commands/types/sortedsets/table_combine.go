@@ -15,6 +15,7 @@ var combiningCommands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      zUnion, OptionFormat: aggregateFormat,
+		Cost: costOf(unionWork, 1),
 		Docs: command.Docs{
 			Syntax: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
 			Since:  "6.2.0", Complexity: unionComplexity,
@@ -27,6 +28,7 @@ var combiningCommands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      zInter, OptionFormat: aggregateFormat,
+		Cost: costOf(interWork, 1),
 		Docs: command.Docs{
 			Syntax: "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]",
 			Since:  "6.2.0", Complexity: interComplexity,
@@ -39,6 +41,7 @@ var combiningCommands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      zDiff,
+		Cost:     costOf(diffWork, 1),
 		Docs: command.Docs{
 			Syntax: "numkeys key [key ...] [WITHSCORES]",
 			Since:  "6.2.0", Complexity: diffComplexity,
@@ -51,6 +54,7 @@ var combiningCommands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      interCount,
+		Cost:     costOf(countWork, 1),
 		Docs: command.Docs{
 			Syntax: "numkeys key [key ...] [LIMIT limit]",
 			Since:  "7.0.0", Complexity: "O(N*K) for K keys and N members in the smallest",
@@ -63,6 +67,7 @@ var combiningCommands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: storeKeySpecs,
 		Run:      unionStore, OptionFormat: aggregateFormat, Length: unionLength,
+		Cost: costOf(unionWork, 2),
 		Docs: command.Docs{
 			Syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
 			Since:  "2.0.0", Complexity: unionComplexity,
@@ -75,6 +80,7 @@ var combiningCommands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: storeKeySpecs,
 		Run:      interStore, OptionFormat: aggregateFormat, Length: interLength,
+		Cost: costOf(interWork, 2),
 		Docs: command.Docs{
 			Syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]",
 			Since:  "2.0.0", Complexity: interComplexity,
@@ -87,6 +93,7 @@ var combiningCommands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: storeKeySpecs,
 		Run:      diffStore, Length: diffLength,
+		Cost: costOf(diffWork, 2),
 		Docs: command.Docs{
 			Syntax: "destination numkeys key [key ...]",
 			Since:  "6.2.0", Complexity: diffComplexity,

@@ -125,3 +125,29 @@ func storedLength(st *store.Store, args [][]byte) (key []byte, length int64) {
 	})
 	return o.store, int64(size) * int64(to-from) / int64(max(1, len(some)))
 }
+
+// cost is the Spec.Cost of SORT.
+func cost(st *store.Store, args [][]byte) command.Cost {
+	o, ok := parse(args, true, new(command.Reply))
+	if !ok {
+		return command.Cost{}
+	}
+	n := command.ElementCount(st, args[1], store.List, store.Set, store.SortedSet)
+	from, to := o.limitRange(int(n))
+	values, sorted := int64(to-from)*int64(max(len(o.gets), 1)), n
+	switch {
+	case o.noSort && (o.store == nil || command.ElementCount(st, args[1], store.Set) == 0):
+		sorted = 0
+	case n > maxSorted: // the command has a better error
+		return command.Cost{}
+	}
+	const lookupVisits, valueBytes = 2, 64 // a value is kept until it is stored, or is in a reply that is not measured first
+	c := command.CostOfVisits(values*lookupVisits, args[1:2], func([]byte) int64 { return n })
+	c.Memory = sorted*(sliceBytes+entryBytes) + int64(to-from)*sliceBytes + values*valueBytes
+	return c
+}
+
+// readCost is the Spec.Cost of SORT_RO, which reserves the memory for sorting itself.
+func readCost(st *store.Store, args [][]byte) command.Cost {
+	return command.Cost{Refusal: cost(st, args).Refusal}
+}

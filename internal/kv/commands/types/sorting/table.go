@@ -38,6 +38,7 @@ var Commands = []*command.Spec{
 		}),
 		Run: sortAndStore, Length: storedLength, OptionFormat: sortFormat,
 		CrossPartitionHooks: command.CrossPartitionHooks{MayAccessUndeclared: true, AccessesUndeclared: leavesSlot},
+		Cost:                cost,
 		Docs: command.Docs{
 			Syntax: "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA] [STORE destination]",
 			Since:  "1.0.0", Complexity: complexity,
@@ -52,6 +53,7 @@ var Commands = []*command.Spec{
 		KeySpecs:            readKeySpecs,
 		Run:                 sortAndReply,
 		CrossPartitionHooks: command.CrossPartitionHooks{MayAccessUndeclared: true, AccessesUndeclared: leavesSlot},
+		Cost:                readCost,
 		Docs: command.Docs{
 			Syntax: "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]",
 			Since:  "7.0.0", Complexity: complexity,

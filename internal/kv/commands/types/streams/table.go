@@ -197,6 +197,7 @@ var Commands = []*command.Spec{
 		Run:      xReadGroup, OptionFormat: readGroupFormat, StoresArguments: hasLongConsumerName,
 		BlockingHooks:       command.BlockingHooks{Wait: BlockTimeout, BlockTimeout: BlockTimeout, Awaits: store.Stream},
 		CrossPartitionHooks: command.CrossPartitionHooks{ChecksAllKeys: true, AlwaysFinds: isHistoryID},
+		Cost:                readGroupCost,
 		Docs: command.Docs{
 			Syntax: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
 			Since:  "5.0.0", Complexity: "O(M*log(N)) for M entries returned from a stream of N",
@@ -249,6 +250,7 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      xAutoClaim, StoresArguments: hasLongConsumerName,
+		Cost: autoClaimCost,
 		Docs: command.Docs{
 			Syntax: "key group consumer min-idle-time start [COUNT count] [JUSTID]",
 			Since:  "6.2.0", Complexity: "O(M*log(N)) for M entries scanned",

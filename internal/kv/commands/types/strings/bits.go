@@ -374,3 +374,24 @@ func bitOpLength(st *store.Store, args [][]byte) (key []byte, length int64) {
 	}
 	return args[2], length
 }
+
+func bitOpCost(st *store.Store, args [][]byte) command.Cost {
+	const bytesPerVisit = 32
+	size := func(key []byte) int64 {
+		if it, _ := st.Head(key); it.Kind == store.String {
+			return int64(it.Len()) / bytesPerVisit
+		}
+		return 0
+	}
+	var sum, longest int64
+	for _, key := range args[3:] {
+		n := size(key)
+		sum, longest = sum+n, max(longest, n)
+	}
+	if command.Is(args[1], "AND") { // which clears the rest of the result for each shorter key
+		sum = max(sum, longest*int64(len(args)-3)/8)
+	}
+	cost := command.CostOfVisits(sum, args[3:], size)
+	cost.Memory = longest * bytesPerVisit // the result is built before it is stored, and may replace one as long
+	return cost
+}

@@ -56,6 +56,7 @@ var bitmapCommands = []*command.Spec{
 			{Flags: command.KeyOW | command.KeyUpdate, Begin: 2, Step: 1}, {Flags: command.KeyRO | command.KeyAccess, Begin: 3, Last: -1, Step: 1},
 		},
 		Run: bitOp, OptionFormat: bitOpFormat, Length: bitOpLength,
+		Cost: bitOpCost,
 		Docs: command.Docs{
 			Syntax: "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
 			Since:  "2.6.0", Complexity: "O(N*K) for K keys whose longest value has N bytes",
