@@ -35,7 +35,7 @@ func TestLimitsHoldUnderPressure(t *testing.T) {
 	}{{"memory-1", memoryFirst, 1}, {"memory-8", memoryFirst, 8}, {"disk-1", diskFirst, 1}, {"disk-8", diskFirst, 8}}
 	for _, shape := range shapes {
 		t.Run(shape.name, func(t *testing.T) {
-			pods := startPods(t, shape.name, shape.sizes, shape.partitions)
+			pods := startPods(t, shape.name, shape.sizes, shape.partitions, func(how string) { t.Error(how) })
 			pressurize(t, pods, *budget/time.Duration(len(shapes)))
 		})
 	}
@@ -81,7 +81,7 @@ func pressurize(t *testing.T, pods []*pod, d time.Duration) {
 }
 
 // startPods starts a cluster in which every node has every key.
-func startPods(t *testing.T, name string, sizes []podSize, partitions int) (pods []*pod) {
+func startPods(t *testing.T, name string, sizes []podSize, partitions int, died func(how string)) (pods []*pod) {
 	dir, err := filepath.Abs(filepath.Join(outputDir, name))
 	require.NoError(t, err)
 	if m := probeCapabilities(sandboxError, filepath.Join(dir, "try")); m.noSandbox+m.noTmpfs != "" {
@@ -93,7 +93,7 @@ func startPods(t *testing.T, name string, sizes []podSize, partitions int) (pods
 	o := localcluster.Options{Dir: filepath.Join(dir, "coordinator"), ReplicationFactor: len(sizes), Partitions: partitions}
 	for i, size := range sizes {
 		at := localcluster.AddressesOf(base, i)
-		p, err := startPod(filepath.Join(binDir(), "kvnode"), filepath.Join(dir, namespace(i+1)), at, size, func(how string) { t.Error(how) })
+		p, err := startPod(filepath.Join(binDir(), "kvnode"), filepath.Join(dir, namespace(i+1)), at, size, died)
 		require.NoError(t, err)
 		t.Cleanup(func() { assert.NoError(t, p.remove()) })
 		pods, o.Seeds = append(pods, p), append(o.Seeds, localcluster.NewNode{Name: p.name, Address: at.Peer})
