@@ -37,6 +37,7 @@ func TestLeaderRefusesWritesThatAReplicaCouldNotApply(t *testing.T) {
 	require.Contains(t, do("BITOP OR d"+strings.Repeat(" k", 100)), "ERR the command would take too long")
 	require.Contains(t, do("BLPOP"+strings.Repeat(" l", 20_000)+" 1"), "at most 20000 arguments")
 	require.Contains(t, do("COMMAND DOCS"+strings.Repeat(" set", 2000)), "at most 2000 arguments")
+	require.Contains(t, do("SCRIPT LOAD return{"+strings.Repeat("1,", 200_000)+"}"), "OOM compiling the script")
 	require.Equal(t, "30000001", do("STRLEN k"))
 	require.Equal(t, "1", do("DEL k"))
 }

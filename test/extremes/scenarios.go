@@ -177,6 +177,8 @@ var scriptCases = []Case{
 	Case("SCRIPT LOAD return·{" + strings.Repeat("1,", 500_000) + "}"),
 	Case("EVAL redis.call('del','d')·return·#{" + strings.Repeat("{},", 300_000) + "} 0"),
 	Case("FUNCTION LOAD #!lua·name=l¶redis.register_function('f',function()·return·#{" + strings.Repeat("1,", 500_000) + "}·end)"),
+	Case("EVAL redis.call('del','d')·return·#{" + strings.Repeat("{},", 40_000) + "} 0"),
+	Case("FUNCTION LOAD #!lua·name=m¶redis.register_function('g',function()·return·#{" + strings.Repeat("1,", 60_000) + "}·end)"),
 	"FUNCTION DUMP", "FUNCTION LIST WITHCODE",
 	script("return #string.rep('x',1e9)"), script("local s='x' while true do s=s..s end"), script("local t={} for i=1,1e9 do t[i]={i} end"),
 	script("local t={} for i=1,1e9 do t['k'..i]=i end"), script("local function f() return 1+f() end f()"),

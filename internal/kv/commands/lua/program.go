@@ -75,6 +75,20 @@ func flagNamed(name string) (Flags, bool) {
 	return 1 << i, true
 }
 
+// CompilationBytes estimates the memory for compiling a source, from the number of its tokens. It counts those in comments and strings too.
+func CompilationBytes(source []byte) (size int64) {
+	const tokenBytes = 128
+	inWord := false
+	for _, c := range source {
+		isWord := c == '_' || c >= 0x80 || ('0' <= c && c <= '9') || ('a' <= c|0x20 && c|0x20 <= 'z')
+		if (isWord && !inWord) || (!isWord && c > ' ') {
+			size += tokenBytes
+		}
+		inWord = isWord
+	}
+	return size
+}
+
 // Compile compiles a script for EVAL. The text of an error is suitable as a reply to the client.
 func (d Dialect) Compile(source []byte) (*Program, error) {
 	text := string(source)

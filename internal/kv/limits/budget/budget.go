@@ -106,7 +106,20 @@ func (b *Budget) Capacity() int64 {
 	if limit == 0 {
 		return Unlimited
 	}
-	return max(minCapacity, min(limit/6, b.spare.Load())) + max(0, limit-int64(b.data()))/4*3
+	return b.capacityWhenFull(limit) + max(0, limit-int64(b.data()))/4*3
+}
+
+// CapacityWhenFull returns the Capacity once the data has reached its limit.
+func (b *Budget) CapacityWhenFull() int64 {
+	limit := b.limit.Load()
+	if limit == 0 {
+		return Unlimited
+	}
+	return b.capacityWhenFull(limit)
+}
+
+func (b *Budget) capacityWhenFull(limit int64) int64 {
+	return max(minCapacity, min(limit/6, b.spare.Load()))
 }
 
 // OverdraftLimit returns the most that one consumer may reserve by force if it can be refused instead. On a full node, that is

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua"
 )
 
 // The memory budget bounds the arguments of most commands. These need much more memory or time for each than it accounts for.
@@ -25,4 +26,26 @@ func argumentsError(spec *command.Spec, args [][]byte) string {
 		return fmt.Sprintf("ERR a blocking command takes at most %d arguments: divide the keys among several connections", maxBlockingArgs)
 	}
 	return ""
+}
+
+// compilationError returns the error reply for a script or library that a node of this size could not compile, or "". Every replica
+// compiles it, perhaps much later, so only the memory of a full node counts.
+func (s *Server) compilationError(spec *command.Spec, args [][]byte) string {
+	const shortSource = 64 << 10
+	var source []byte
+	switch spec.FullName {
+	case "eval", "eval_ro":
+		source = args[1]
+	case "script|load", "function|load":
+		source = args[len(args)-1]
+	}
+	if len(source) <= shortSource || len(source) > lua.MaxSource {
+		return ""
+	}
+	need, room := lua.CompilationBytes(source), s.options.Budget.CapacityWhenFull()
+	if need <= room {
+		return ""
+	}
+	return fmt.Sprintf("OOM compiling the script needs about %d MiB of memory, and this node has %d MiB for it: pass data as arguments, "+
+		"divide the script, or give the nodes more memory", need>>20, room>>20)
 }

@@ -17,6 +17,11 @@ var (
 // translateScript converts a scripting command into the backend's command. Its keys must already have their stored
 // names in the given layout.
 func (c *conn) translateScript(spec *command.Spec, args [][]byte, layout ring.Layout) (*command.Spec, [][]byte) {
+	errMsg := c.server.compilationError(spec, args)
+	if errMsg != "" {
+		c.rejection.Error(errMsg)
+		return nil, args
+	}
 	switch {
 	case spec == flushScripts:
 		c.server.scripts.Clear()
