@@ -167,8 +167,11 @@ func (c *fullCluster) run(next extremes.Case, isLast bool) {
 
 // refusesSize reports whether a reply may be different for a smaller request.
 func refusesSize(reply string) bool {
-	return slices.ContainsFunc([]string{"-OOM", "-EXECABORT", "-ERR Protocol error", "-ERR the request", "-ERR the reply", "-ERR the command would",
-		closedReply}, func(prefix string) bool { return strings.HasPrefix(reply, prefix) })
+	prefixes := []string{
+		"-OOM", "-EXECABORT", "-ERR Protocol error", "-ERR the request", "-ERR the reply", "-ERR the command would", "-ERR a blocking command",
+		"-ERR '", "-ERR a connection can", closedReply,
+	}
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(reply, prefix) })
 }
 
 // measure returns the peak resident memory of each node since the last call, in MiB.
@@ -272,7 +275,7 @@ func (c *fullCluster) send(commands ...[]string) (last string) {
 	return last
 }
 
-// readReply returns the text of a reply, with the sign of an error. Of an array, which may be too long for respclient, it returns the header.
+// readReply returns the text of a reply, with the sign of an error. Of an array, which respclient may refuse, it returns the header.
 func readReply(in *bufio.Reader) (text string, err error) {
 	for left, isFirst := 1, true; left > 0; left, isFirst = left-1, false {
 		line, err := in.ReadString('\n')

@@ -15,8 +15,8 @@ import (
 var exempt = map[string]string{
 	"it reads the header of one key": `type ttl pttl expiretime pexpiretime object| strlen getbit llen hlen scard zcard xlen bf.card bf.info
 		xsetid xcfgset xgroup|setid dbsize`,
-	"it finds a few elements in a tree, and returns or changes no more than those": `hget hstrlen hexists hincrby hincrbyfloat sismember smove
-		zscore zrank zrevrank zcount zlexcount bzpopmin bzpopmax geodist`,
+	"it finds a few elements in a tree, and returns or changes no more than those": `hget hstrlen hexists hincrby hincrbyfloat
+		sismember smove zscore zrank zrevrank zcount zlexcount bzpopmin bzpopmax geodist`,
 	"it works on at most the 12 KiB of one HyperLogLog": "pfdebug pfselftest",
 	"it changes only the state of its connection": `quit reset discard unwatch readonly readwrite asking wait waitaof monitor
 		client|`,

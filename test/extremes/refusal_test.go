@@ -38,6 +38,7 @@ func TestLeaderRefusesWritesThatAReplicaCouldNotApply(t *testing.T) {
 	require.Contains(t, do("BLPOP"+strings.Repeat(" l", 20_000)+" 1"), "at most 20000 arguments")
 	require.Contains(t, do("COMMAND DOCS"+strings.Repeat(" set", 2000)), "at most 2000 arguments")
 	require.Contains(t, do("SCRIPT LOAD return{"+strings.Repeat("1,", 200_000)+"}"), "OOM compiling the script")
+	require.Contains(t, do("EVAL return#cjson.decode('['..string.rep('{},',2e5)..'1,]') 0"), "MiB of memory", "not the syntax error")
 	require.Equal(t, "30000001", do("STRLEN k"))
 	require.Equal(t, "1", do("DEL k"))
 }

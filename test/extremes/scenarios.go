@@ -32,11 +32,14 @@ func Scenarios() []Scenario {
 }
 
 var largeArguments = []Case{
-	"SET d BIG", "SET BIG 1 ; DEL BIG", "SETNX d BIG", "SETEX d 100 BIG", "PSETEX d 100000 BIG", "GETSET d BIG", "APPEND d BIG", "DELIFEQ d BIG",
+	"SET d BIG", "SET BIG 1 ; DEL BIG", "SETNX d BIG", "SETEX d 100 BIG", "PSETEX d 100000 BIG", "GETSET d BIG", "APPEND d BIG",
+	"DELIFEQ d BIG",
 	"MSET ( d # )", "MSETNX ( d # )", "MSETEX COUNT# ( d # )", "MGET ( # )", "DEL ( # )", "UNLINK ( # )", "EXISTS ( # )", "TOUCH ( # )",
 	"SETRANGE d 67108863 x", "SETBIT d 536870911 1", "BITFIELD d ( INCRBY u8 0 1 )", "BITFIELD_RO d ( GET u8 # )", "BITOP OR d ( # )",
-	"LPUSH d BIG", "LPUSH d ( # )", "RPUSH d ( # )", "HSET d ( # 1 )", "HMSET d f BIG", "HSETNX d BIG 1", "HSETEX d EX 100 FIELDS COUNT# ( # 1 )",
-	"SADD d BIG", "SADD d ( # )", "ZADD d 1 BIG", "ZADD d ( 1 # )", "ZINCRBY d 1 BIG", "GEOADD d ( 1 2 # )", "XADD d * ( # 1 )", "XADD d * f BIG",
+	"LPUSH d BIG", "LPUSH d ( # )", "RPUSH d ( # )", "HSET d ( # 1 )", "HMSET d f BIG", "HSETNX d BIG 1",
+	"HSETEX d EX 100 FIELDS COUNT# ( # 1 )",
+	"SADD d BIG", "SADD d ( # )", "ZADD d 1 BIG", "ZADD d ( 1 # )", "ZINCRBY d 1 BIG", "GEOADD d ( 1 2 # )", "XADD d * ( # 1 )",
+	"XADD d * f BIG",
 	"PFADD d ( # )", "PFCOUNT ( # )", "PFMERGE d ( # )", "SUNION ( # )", "ZUNIONSTORE d COUNT# ( # )", "XREAD STREAMS ( # ) ( 0 )",
 	"BLPOP ( # ) 0.01", "WATCH ( # )", "MULTI ; ( SET d # ; ) EXEC", "PING BIG", "ECHO BIG", "PUBLISH c BIG", "SPUBLISH c BIG",
 	"PUBSUB NUMSUB ( # )", "PUBSUB SHARDNUMSUB ( # )", "PUBSUB CHANNELS BIG", "PUBSUB SHARDCHANNELS BIG",
@@ -49,7 +52,8 @@ var largeArguments = []Case{
 
 var stringCases = []Case{
 	"GET k", "GETRANGE k 0 -1", "SUBSTR k 0 -1", "MGET k k", "DIGEST k", "DUMP k", "GETEX k EX 100000", "BITCOUNT k", "BITPOS k 1",
-	"LCS k k", "LCS a a IDX", "LCS a a LEN", "LCS b a", "PFCOUNT k", "INCR k", "INCRBY k 1", "DECR k", "DECRBY k 1", "INCRBYFLOAT k 1", "INCREX k",
+	"LCS k k", "LCS a a IDX", "LCS a a LEN", "LCS b a", "PFCOUNT k", "INCR k", "INCRBY k 1", "DECR k", "DECRBY k 1", "INCRBYFLOAT k 1",
+	"INCREX k",
 	"APPEND k x", "SETRANGE k 5 x", "SETBIT k 5 1", "BITFIELD k SET u8 0 1", "BITOP NOT d k", "BITOP XOR d ( b )", "BITOP NOT k k", "COPY k d",
 	"EXPIRE k 100000", "PEXPIRE k 100000000", "EXPIREAT k 99999999999", "PEXPIREAT k 99999999999000", "PERSIST k",
 	"RENAME k d ; RENAMENX d k", "MOVE k 1 ; SELECT 1 ; MOVE k 0", "SWAPDB 0 1 ; SWAPDB 0 1", "MULTI ; APPEND k x ; GET k ; EXEC",
@@ -58,7 +62,8 @@ var stringCases = []Case{
 }
 
 var keyCases = []Case{
-	"KEYS *", Case("KEYS " + strings.Repeat("*[a-z:0-9]", 1000) + "!"), "KEYS *[BIG]", "SCAN 0 COUNT 100000000", "SCAN 0 COUNT 100000 MATCH *[BIG]",
+	"KEYS *", Case("KEYS " + strings.Repeat("*[a-z:0-9]", 1000) + "!"), "KEYS *[BIG]", "SCAN 0 COUNT 100000000",
+	"SCAN 0 COUNT 100000 MATCH *[BIG]",
 	"RANDOMKEY", "CLUSTER COUNTKEYSINSLOT 1", "CLUSTER GETKEYSINSLOT 1 100000000", "MGET ( key:# )", "EVAL return·#redis.call('keys','*') 0",
 	"SWAPDB 0 1 ; SWAPDB 0 1", "!DEL ( key:# )", "!FLUSHDB", "!FLUSHALL",
 }
@@ -135,9 +140,11 @@ var matchesData = []Case{
 }
 
 var matchCases = []Case{
-	"JSON.GET k $[*] $[::-1] $..*", "JSON.GET k ( $[#] )", "JSON.MGET ( k ) $[*]", "JSON.TYPE k $[*]", "JSON.RESP k $[*]", "JSON.DEBUG MEMORY k $[*]",
+	"JSON.GET k $[*] $[::-1] $..*", "JSON.GET k ( $[#] )", "JSON.MGET ( k ) $[*]", "JSON.TYPE k $[*]", "JSON.RESP k $[*]",
+	"JSON.DEBUG MEMORY k $[*]",
 	"JSON.STRLEN strings $[*]", "JSON.ARRLEN arrays $[*]", "JSON.OBJKEYS object", "JSON.OBJLEN object", "JSON.ARRINDEX arrays $[*] 1",
-	"JSON.GET k $[?(@==$[*])]", "JSON.DEL k $[?(@>$[*])]", "JSON.NUMINCRBY k $[*] 1", "JSON.NUMMULTBY k $[::-1] 1", "JSON.NUMINCRBY k $[*] 1e-300",
+	"JSON.GET k $[?(@==$[*])]", "JSON.DEL k $[?(@>$[*])]", "JSON.NUMINCRBY k $[*] 1", "JSON.NUMMULTBY k $[::-1] 1",
+	"JSON.NUMINCRBY k $[*] 1e-300",
 	"JSON.SET k $[*] 2", "JSON.MERGE k $..* 3", "JSON.MSET ( k $[*] 4 )", "JSON.MSET ( k $[#] 4 )", "JSON.TOGGLE bools $[*]",
 	`JSON.STRAPPEND strings $[*] "x"`, "JSON.ARRAPPEND arrays $[*] 1", "JSON.ARRINSERT arrays $[*] 0 1", "JSON.ARRTRIM arrays $[*] 0 0",
 	"JSON.ARRPOP arrays $[*]", "JSON.MERGE object $ " + objectOf(maxMatches, "2"), `JSON.SET d $ {"1":0,` + objectOf(maxMatches, "2")[1:],
@@ -185,6 +192,8 @@ var scriptCases = []Case{
 	script("local t={} for i=1,1e9 do t[i]=coroutine.wrap(function() coroutine.yield() end) t[i]() end"),
 	script(sharedTables + "return #cjson.encode(t)"), script(sharedTables + "return #cmsgpack.pack(t)"), script(sharedTables + "return t"),
 	script("return #cjson.decode('['..string.rep('{},',1e6)..'1]')"), script("return #{cmsgpack.unpack(string.rep('\\144',4e6))}"),
+	script(`return #cjson.decode('['..string.rep('{"a":[1]},',5e5)..'1]')`),
+	script("return #cmsgpack.unpack('\\221\\0\\15\\0\\0'..string.rep('\\145\\1',983040))"),
 	script("return string.find(string.rep('a',1e5),string.rep('.-',20)..'b')"), script("return #string.rep('a',1e6):gsub('.',string.rep('b',1e3))"),
 	script("local t={} for i=1,1e3 do t[i]=string.rep('x',1e4) end return #table.concat(t,string.rep('y',1e6))"),
 	script("return #struct.pack('c1000000000','')"), script("for i=1,1e9 do redis.call('set','d',string.rep('x',1e6)) end"),

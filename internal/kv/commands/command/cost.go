@@ -101,7 +101,8 @@ func RandomElementsCost(st *store.Store, args [][]byte) Cost {
 	case count < -MaxReplyBytes/int64(len("$0\r\n\r\n")): // the command has a better error
 		return Cost{}
 	case -count*visitsPerSeek > maxRepeatedVisits:
-		return Cost{Refusal: "ERR the command would take too long: ask for at most " + strconv.Itoa(maxRepeatedVisits/visitsPerSeek) + " elements"}
+		most := strconv.Itoa(maxRepeatedVisits / visitsPerSeek)
+		return Cost{Refusal: "ERR the command would take too long: ask for at most " + most + " elements"}
 	}
 	return Cost{}
 }

@@ -13,7 +13,7 @@ const ErrPatternTooSlow = "ERR the command would take too long: use a shorter pa
 const baseGlobSteps, globPasses = 100_000_000, 32
 
 // Glob matches the names that one command visits, with a limit on the work for all of them. A pattern can otherwise take its length times
-// that of each name.
+// the length of each name.
 type Glob struct {
 	pattern []byte
 	matcher globMatcher

@@ -34,6 +34,9 @@ func (m *Machine) measureMemory() (bytes, steps int64) {
 		c.registers(L)
 	}
 	c.add(m.variables)
+	for i := 0; i < len(m.unfinished) && m.env.CountsUnfinished; i++ {
+		c.add(m.unfinished[i])
+	}
 	for _, co := range m.coroutines.started {
 		if co.status != statusSuspended {
 			c.add(co.thread)

@@ -216,11 +216,13 @@ func (r *jsonReader) descend() {
 func (r *jsonReader) object() vm.LValue {
 	r.descend()
 	defer func() { r.depth-- }()
-	object := r.L.CreateTable(0, 0)
 	t := r.next()
 	if t.kind == '}' {
-		return object
+		return r.L.CreateTable(0, 0)
 	}
+	object := r.L.CreateTable(0, 1) // otherwise the first field makes room for 32
+	r.m.beginTable(object)
+	defer r.m.endTable()
 	for {
 		if t.kind != '\'' {
 			r.syntaxError("object key string", t)
@@ -244,7 +246,9 @@ func (r *jsonReader) object() vm.LValue {
 func (r *jsonReader) list() vm.LValue {
 	r.descend()
 	defer func() { r.depth-- }()
-	list := r.L.CreateTable(0, 0)
+	list := r.L.CreateTable(1, 0) // otherwise the first element makes room for 32
+	r.m.beginTable(list)
+	defer r.m.endTable()
 	if r.m.json.markArrays {
 		list.Metatable = r.m.jsonArray
 	}

@@ -6,6 +6,7 @@ import (
 	vm "github.com/yuin/gopher-lua"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
 )
 
 const (
@@ -30,6 +31,8 @@ type Env struct {
 	// Steps and Bytes limit the run; 0 means DefaultSteps and DefaultBytes.
 	Steps int64
 	Bytes int64
+	// CountsUnfinished makes the tables that a decoder is still filling count toward Bytes. In old log entries they do not.
+	CountsUnfinished bool
 	// Budget, if not nil, must grant large amounts of memory before the script uses them.
 	Budget Budget
 	// Call executes a command and appends one reply in the protocol version reply.Proto, which is 2, or 3 after
@@ -52,6 +55,8 @@ type Machine struct {
 	env     *Env
 	caller  *vm.LState // the stack of the latest redis.call
 	meter   meter
+	// unfinished holds the tables that a decoder is filling, which the script cannot reach yet.
+	unfinished []*vm.LTable
 
 	globals        *vm.LTable // _G as scripts see it: a frozen view
 	variables      *vm.LTable // contents of globals
@@ -202,7 +207,20 @@ func (m *Machine) chargeBytes(L *vm.LState, bytes int) {
 // when it is done; if an error is raised, protect does so.
 func (m *Machine) chargeBuffer(L *vm.LState, bytes int) {
 	m.chargeBytes(L, bytes)
+	const mib = 20
+	if (m.meter.buffers+int64(bytes))>>mib != m.meter.buffers>>mib { // a growing buffer is copied now and then
+		heapguard.Before(int(m.meter.buffers) + bytes)
+	}
 	m.meter.buffers += int64(bytes)
+}
+
+// beginTable makes a table count toward the memory limit while it is filled, until a deferred call of endTable.
+func (m *Machine) beginTable(t *vm.LTable) { m.unfinished = append(m.unfinished, t) }
+
+func (m *Machine) endTable() {
+	last := len(m.unfinished) - 1
+	m.unfinished[last] = nil
+	m.unfinished = m.unfinished[:last]
 }
 
 // pushBytes charges for text and pushes it as a string.

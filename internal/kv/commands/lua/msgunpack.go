@@ -126,7 +126,9 @@ func (u *unpacker) descend() {
 
 func (u *unpacker) list(n int) vm.LValue {
 	u.descend()
-	t := u.L.CreateTable(0, 0)
+	t := u.L.CreateTable(min(n, 1), 0) // otherwise the first element makes room for 32
+	u.m.beginTable(t)
+	defer u.m.endTable()
 	for i := 1; i <= n; i++ {
 		u.m.store(u.L, t, vm.LNumber(i), u.value())
 	}
@@ -136,7 +138,9 @@ func (u *unpacker) list(n int) vm.LValue {
 
 func (u *unpacker) object(n int) vm.LValue {
 	u.descend()
-	t := u.L.CreateTable(0, 0)
+	t := u.L.CreateTable(0, min(n, 1))
+	u.m.beginTable(t)
+	defer u.m.endTable()
 	for range n {
 		key := u.value()
 		u.m.store(u.L, t, key, u.value())

@@ -97,6 +97,8 @@ func (r *replyReader) list() vm.LValue {
 		return vm.LFalse
 	}
 	t := r.L.CreateTable(min(n, maxArray), 0)
+	r.m.beginTable(t)
+	defer r.m.endTable()
 	for i := 1; i <= n; i++ {
 		r.m.store(r.L, t, vm.LNumber(i), r.value())
 	}
@@ -105,6 +107,8 @@ func (r *replyReader) list() vm.LValue {
 
 func (r *replyReader) dictionary() vm.LValue {
 	t := r.L.CreateTable(0, 0)
+	r.m.beginTable(t)
+	defer r.m.endTable()
 	for range r.length() {
 		key := r.value()
 		r.m.store(r.L, t, key, r.value())
@@ -114,6 +118,8 @@ func (r *replyReader) dictionary() vm.LValue {
 
 func (r *replyReader) set() vm.LValue {
 	t := r.L.CreateTable(0, 0)
+	r.m.beginTable(t)
+	defer r.m.endTable()
 	for range r.length() {
 		r.m.store(r.L, t, r.value(), vm.LTrue)
 	}

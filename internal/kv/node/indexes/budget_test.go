@@ -39,7 +39,7 @@ func TestQueriesWaitForMemory(t *testing.T) {
 	for _, query := range []string{searchPage, groupAll} {
 		want := clients[0].do(query)
 		require.True(t, strings.HasPrefix(want, "[400"), "%.200s", want)
-		for _, n := range nodes { // that of the client, and the other one
+		for _, n := range nodes { // the client's node, and the other one
 			b := n.Node.Budget()
 			var others budget.Account
 			others.Init(b, budget.Replies)

@@ -13,8 +13,8 @@ import (
 // budget lacks the memory, the task frees all that it has, queues for more than it needed, and starts over.
 //
 // A task of a client holds memory while it waits for other nodes, whose clients' tasks may be waiting for this node. So that they do not
-// block each other, tasks of peers overtake the queue, and the tasks of clients leave room for them. If one still has to wait, it soon gives up,
-// and the task of its client starts over too.
+// block each other, tasks of peers overtake the queue, and the tasks of clients leave room for them. If one still has to wait, it soon
+// gives up, and the task of its client starts over too.
 
 const (
 	// reserveStep is the amount of memory that a task may use without a reservation, and by which it reserves more.

@@ -40,7 +40,7 @@ func (row Row) ReplyBytes() int {
 	return size
 }
 
-// RowBytes returns about the memory of the rows of an aggregation, which is also that of a reply with all of them.
+// RowBytes returns about the memory of the rows of an aggregation, which is also the size of a reply with all of them.
 func (r *Result) RowBytes() (bytes int64) {
 	for _, row := range r.Rows {
 		bytes += int64(row.ReplyBytes())

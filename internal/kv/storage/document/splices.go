@@ -26,7 +26,7 @@ const (
 	kindBits = 2
 )
 
-// spliceList holds splices as records. A short text is the record's data. Otherwise the tag has its number in long, from 1, before the kind.
+// spliceList holds splices as records. A short text is the record's data. Otherwise the tag has its number in long, from 1.
 type spliceList struct {
 	records recordList
 	long    [][]byte
@@ -89,7 +89,7 @@ func (c *spliceCursor) advance() {
 	c.placeComma()
 }
 
-// absorb reports whether a later splice has no effect besides that of the current one, which it may extend.
+// absorb reports whether a later splice has no effect, or only extends the current one.
 func (c *spliceCursor) absorb(s *splice) bool {
 	if s.from < c.to || s.from == c.from {
 		return true

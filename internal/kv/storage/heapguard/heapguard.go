@@ -1,7 +1,7 @@
 // Package heapguard keeps large allocations from killing a pod that is full of garbage.
 //
-// Go makes a large allocation at once, and collects afterwards. A client's reservation in the memory budget collects first if necessary, but
-// a replica has no reservation for what it receives and applies. It calls Before instead, which affects no result.
+// Go makes a large allocation at once, and collects afterwards. A client's reservation in the memory budget collects first if necessary,
+// but a replica has no reservation for what it receives and applies. It calls Before instead, which affects no result.
 package heapguard
 
 import (

@@ -85,7 +85,7 @@ func (ch change[T]) runWithArray(t *target, r *command.Reply) {
 	ch.apply(t, r, from, add, func(T) {})
 }
 
-// apply edits the matches. It keeps no results, because those of a million matches would take much more memory than their reply. It calls
+// apply edits the matches. It keeps no results, because a million would take much more memory than their reply. It calls
 // add with each, which is nil if the match has another type, and then finish with the last that is not nil. Both may write the reply and
 // read the old values. If the change fails, an error replaces the reply, which begins at the offset from.
 func (ch change[T]) apply(t *target, r *command.Reply, from int, add func(result *T), finish func(last T)) {

@@ -103,7 +103,7 @@ func (x execution) find(key, path []byte, r *command.Reply) (t *target, ok bool)
 	return t, succeeded(err, r)
 }
 
-// maxCommandSteps is more steps than any script can pay for. In old log entries, a command with many paths ends once it has taken that many.
+// maxCommandSteps is more steps than any script can pay for. In old log entries, a command with many paths ends after that many.
 const maxCommandSteps = 512 << 20
 
 // search is Search.Find, and adds its steps to Context.SearchSteps.

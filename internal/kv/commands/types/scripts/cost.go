@@ -137,7 +137,7 @@ func scanCount(args [][]byte) int64 {
 // errWorkingMemory is the error for a command whose working memory is too large for the node that logged the script.
 const errWorkingMemory = "OOM the command needs more memory while it runs than this node has for a script: let it work on less data"
 
-// checkCost returns the error for a command that a leader would refuse outside a script, or "". A leader cannot see the commands of a script,
+// checkCost returns the error for a command that a leader would refuse outside a script, or "". A leader cannot see a script's commands,
 // so the script's limit on memory, which is half of a small budget, stands for the room that the replicas have.
 func (x *execution) checkCost(spec *command.Spec, args [][]byte) string {
 	if !x.c.Allows(formats.BoundedWork) || x.c.Workspace != nil {

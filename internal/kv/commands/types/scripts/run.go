@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/lua"
@@ -69,6 +70,7 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	c.SeedChoices(env.Seed)
 	batchFormat := c.Format
 	c.InLegacyScript, c.Format = x.dialect == lua.Legacy, formatOfCall(args)
+	env.CountsUnfinished = c.Allows(formats.BoundedWork)
 	x.run(p, &env, r)
 	c.InLegacyScript, c.Format = false, batchFormat
 }

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// openBytes is the memory of an open set, and seenBytes that of a member which a union has seen, besides its text.
+	// openBytes is the memory of an open set, and seenBytes what a union needs for a member, besides its text.
 	openBytes, seenBytes = 300, 64
 	// lookupVisits is how many visits take as long as finding a member.
 	lookupVisits = 2
