@@ -34,7 +34,7 @@ const (
 	// commandTimeout only ends hangs.
 	commandTimeout = 2 * time.Minute
 	// A case that is refused for its size runs again at scaleStep times the scale, down to minScale.
-	scaleStep, minScale = 0.7, 0.002
+	scaleStep, minScale = 0.7, 0.001
 	ballastBytes        = 100_000
 )
 

@@ -22,7 +22,8 @@ var exempt = map[string]string{
 		client|`,
 	"it reports or resets state whose size a limit bounds": `time role lastsave memory| command|count config| slowlog| latency| acl| module|
 		sentinel| cluster| pubsub|numpat script| function| ft.info ft._list ft.config|get ft.aliasdel ft.cursor|del`,
-	"it is refused, or has no work of its own":         "save bgsave bgrewriteaof shutdown replicaof slaveof failover sync psync replconf migrate",
+	"it is refused, or has no work of its own": `save bgsave bgrewriteaof shutdown replicaof slaveof failover sync psync
+		replconf migrate`,
 	"it is off unless the server enables it for tests": "debug|",
 }
 

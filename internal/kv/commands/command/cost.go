@@ -236,7 +236,8 @@ func (s *Spec) StringBytes(st *store.Store, args [][]byte) (most int64) {
 	for _, spec := range s.KeySpecs {
 		first, last, step := spec.Find(args)
 		for i := first; i <= last && spec.Flags&KeyRO == 0; i += step {
-			if it, _ := st.Head(args[i]); it.Kind == store.String {
+			it, _ := st.Head(args[i])
+			if it.Kind == store.String {
 				most = max(most, int64(it.Len()))
 			}
 		}

@@ -178,7 +178,8 @@ func encodeBooks(t testing.TB, pipeline string) (*Plan, []byte) {
 
 // mergeAnything checks that whatever Merge accepts can be encoded again and finished.
 func mergeAnything(t *testing.T, plan *Plan, encoded []byte) {
-	if a := plan.NewPartial(); a.Merge(encoded, 0) == nil {
+	a := plan.NewPartial()
+	if a.Merge(encoded, 0) == nil {
 		require.NoError(t, plan.NewPartial().Merge(a.AppendTo(nil), 0))
 		_, err := a.Finish(0)
 		require.NoError(t, err)

@@ -37,7 +37,8 @@ func allocatedBy(f func()) int {
 // The bound includes garbage, and holds in every format, because a replica that cannot replay its log never starts again.
 func TestMemoryFollowsTheTextAndNotTheMatches(t *testing.T) {
 	const n = 50_000
-	numbers, arrays, members := arrayOf(n, "1"), arrayOf(n, "[1,2]"), objectOf(n, "1")
+	numbers, arrays := arrayOf(n, "1"), arrayOf(n, "[1,2]")
+	members := objectOf(n, "1")
 	for _, test := range []struct{ document, command string }{
 		{numbers, "JSON.NUMINCRBY k $[*] 1"},
 		{numbers, "JSON.NUMMULTBY k $[::-1] 3"},

@@ -378,7 +378,8 @@ func bitOpLength(st *store.Store, args [][]byte) (key []byte, length int64) {
 func bitOpCost(st *store.Store, args [][]byte) command.Cost {
 	const bytesPerVisit = 32
 	size := func(key []byte) int64 {
-		if it, _ := st.Head(key); it.Kind == store.String {
+		it, _ := st.Head(key)
+		if it.Kind == store.String {
 			return int64(it.Len()) / bytesPerVisit
 		}
 		return 0
