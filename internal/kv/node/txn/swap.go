@@ -91,7 +91,8 @@ type admittingStager struct {
 func (s *admittingStager) fitsBudget(d capacity.Demand) bool {
 	svc := s.group.svc
 	v := svc.ledger.Check(svc.rt.Clock.Monotonic(), d, capacity.Urgency{Overdue: true})
-	return v.Outcome == capacity.Refuse && v.Resource == capacity.Memory && s.staged <= max(v.Limit/swapShareWhenFull, growthWhenFull)
+	share := min(v.Limit/swapShareWhenFull, svc.budget.CapacityWhenFull()/2) // a small pod has a smaller budget
+	return v.Outcome == capacity.Refuse && v.Resource == capacity.Memory && s.staged <= max(share, growthWhenFull)
 }
 
 func (s *admittingStager) Stage(blocks ...workspace.Block) error {
