@@ -15,7 +15,7 @@ var linkMutants = []mutant{
 		killers: []killer{{"./internal/kv/replication/transport", "TestStreamMovesToARelayAndBackWithoutLoss"}},
 	},
 	{
-		name: "relay for a stranger", breaks: "a relay connects only members",
+		name: "relay for an unlisted node", breaks: "a relay connects only members",
 		file: "internal/kv/replication/transport/relay.go", in: "func (t *Transport) serveRelay(",
 		old: `listed == ""`, new: `listed == "?"`,
 		killers: []killer{{"./internal/kv/replication/transport", "TestRelayConnectsOnlyMembersToMembers"}},

@@ -25,7 +25,7 @@ func (o Observation) checkLocks() (found []Finding) {
 		for _, locks := range slices.SortedFunc(slices.Values(byDecider[decider]), cluster.StrandedLocks.Compare) {
 			keys := units.Plural(locks.Keys, "key")
 			if locks.IsWhole {
-				keys = "whole databases"
+				keys = "entire databases"
 			}
 			places = append(places, fmt.Sprintf("%s in partition %d", keys, locks.Partition))
 		}

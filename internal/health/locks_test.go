@@ -21,7 +21,7 @@ func TestStrandedLocksAreCounted(t *testing.T) {
 		}
 	}
 	require.Equal(t, []string{
-		"transactions that wait for partition 0 have locked 22 keys in partition 1, whole databases in partition 2",
+		"transactions that wait for partition 0 have locked 22 keys in partition 1, entire databases in partition 2",
 		"transactions that wait for partition 3 have locked 1 key in partition 1",
 	}, messages)
 }

@@ -7,7 +7,7 @@ type StrandedLocks struct {
 	Partition uint32 `json:"partition"`
 	WaitsFor  uint32 `json:"waitsFor"`
 	Keys      int    `json:"keys"`
-	// IsWhole is set if a lock covers whole databases, as for FLUSHALL.
+	// IsWhole is set if a lock covers entire databases, as for FLUSHALL.
 	IsWhole bool `json:"whole,omitempty"`
 }
 

@@ -67,7 +67,7 @@ func (a *announcer) announceTo(to cluster.NodeID) {
 	}
 }
 
-// resignations returns those of the tenures that match. match runs with the lock held, and may change or delete its tenure.
+// resignations returns the resignation of each tenure that matches. match runs with a.mu held, and may change or delete it.
 func (a *announcer) resignations(match func(*tenure) bool) (updates []cluster.Leadership) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

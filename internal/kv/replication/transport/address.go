@@ -40,7 +40,7 @@ func (t *Transport) HintAddress(id cluster.NodeID, ip netip.Addr) {
 	}
 }
 
-// Dial opens a further connection to a peer's port, without TLS. It takes the route of the stream, or dials address if there is none.
+// Dial opens a further connection to a peer's port, without TLS. It takes the route of the stream, or dials address without one.
 func (t *Transport) Dial(ctx context.Context, to cluster.NodeID, address string) (net.Conn, error) {
 	return t.connectPlain(ctx, to, t.routeTo(to, address))
 }

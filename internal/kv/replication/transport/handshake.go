@@ -68,7 +68,7 @@ const (
 	// protocolVersion is incremented when the frame or snapshot format changes. A dialer that supports several versions
 	// lists them, separated by commas, and the responder chooses.
 	protocolVersion = "2"
-	// previousProtocolVersion is that of the release from which an upgrade rolls. Its streams cannot move.
+	// previousProtocolVersion belongs to the release from which an upgrade rolls. Its streams cannot move.
 	previousProtocolVersion = "1"
 	offeredVersions         = protocolVersion + "," + previousProtocolVersion
 )

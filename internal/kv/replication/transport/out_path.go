@@ -37,12 +37,12 @@ type outPath struct {
 	canMove    bool          // the peer speaks protocolVersion
 
 	// outStream.prepare sets these.
-	ctx      context.Context
-	close    context.CancelFunc
-	heardAt  atomic.Pointer[time.Time]
-	isLossy  atomic.Bool
-	patience time.Duration // the silence that counts as a fault
-	suspect  *time.Timer   // fires when the path may be faulty
+	ctx        context.Context
+	close      context.CancelFunc
+	heardAt    atomic.Pointer[time.Time]
+	isLossy    atomic.Bool
+	maxSilence time.Duration // the silence that counts as a fault
+	suspect    *time.Timer   // fires when the path may be faulty
 }
 
 func (path *outPath) markHeard() {
@@ -50,7 +50,7 @@ func (path *outPath) markHeard() {
 	if path.isLossy.Load() {
 		path.suspect.Reset(0)
 	} else {
-		path.suspect.Reset(path.patience)
+		path.suspect.Reset(path.maxSilence)
 	}
 }
 
@@ -62,7 +62,7 @@ var (
 // fault returns what is wrong with the path, or nil.
 func (path *outPath) fault() error {
 	switch {
-	case time.Since(*path.heardAt.Load()) >= path.patience:
+	case time.Since(*path.heardAt.Load()) >= path.maxSilence:
 		return errSilent
 	case path.isLossy.Load():
 		return errLossy
@@ -74,8 +74,8 @@ func (path *outPath) fault() error {
 func (s *outStream) prepare(path *outPath) {
 	path.ctx, path.close = context.WithCancel(s.ctx)
 	context.AfterFunc(path.ctx, func() { path.conn.Close() })
-	path.patience = s.p.t.config.Timing.MoveAfter
-	path.suspect = time.NewTimer(path.patience)
+	path.maxSilence = s.p.t.config.Timing.MoveAfter
+	path.suspect = time.NewTimer(path.maxSilence)
 	path.markHeard()
 }
 
@@ -134,7 +134,7 @@ func (s *outStream) avoidFaults(path *outPath) {
 			return
 		case <-path.suspect.C:
 		}
-		path.suspect.Reset(path.patience / 5) // for the next try
+		path.suspect.Reset(path.maxSilence / 5) // for the next try
 		relay, found := s.p.t.chooseRelay(s.p)
 		if !found {
 			continue
@@ -144,7 +144,7 @@ func (s *outStream) avoidFaults(path *outPath) {
 			continue
 		}
 		// If one of the two processes was only held up, the old path comes alive at about the same moment.
-		isOpen := sleep(path.ctx, path.patience/5, nil)
+		isOpen := sleep(path.ctx, path.maxSilence/5, nil)
 		fault := path.fault()
 		if isOpen && fault != nil {
 			s.move(path, spare, fault)
@@ -154,11 +154,11 @@ func (s *outStream) avoidFaults(path *outPath) {
 	}
 }
 
-// returnToDirect moves a relayed stream to a direct path as soon as one can be opened. If the stream has fled from one, it waits first,
+// returnToDirect moves a relayed stream to a direct path as soon as one can be opened. If the stream has left one, it waits first,
 // because a lossy link passes a handshake.
-func (s *outStream) returnToDirect(path *outPath, hasFled bool) {
+func (s *outStream) returnToDirect(path *outPath, hasMoved bool) {
 	t := &s.p.t.config.Timing
-	if hasFled && !sleep(path.ctx, t.ReturnAfter, nil) {
+	if hasMoved && !sleep(path.ctx, t.ReturnAfter, nil) {
 		return
 	}
 	for backoff := t.RetryMin; sleep(path.ctx, backoff, s.p.redial); backoff = min(2*backoff, t.RetryMax) {
