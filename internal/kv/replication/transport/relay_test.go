@@ -178,15 +178,15 @@ func TestRelayConnectsOnlyMembersToMembers(t *testing.T) {
 	checkLeaks(t)
 	n := newTriangle(t)
 	n.connect()
-	stranger := newTestNode(t, 9)
+	unlisted := newTestNode(t, 9)
 	for name, c := range map[string]struct {
 		from *testNode
 		to   string
 		want int
 	}{
-		"from a node that is not listed": {stranger, string(n.b.id), http.StatusServiceUnavailable},
-		"to a node that is not listed":   {n.a, string(stranger.id), http.StatusBadGateway},
-		"to an address":                  {n.a, stranger.address(), http.StatusBadGateway},
+		"from a node that is not listed": {unlisted, string(n.b.id), http.StatusServiceUnavailable},
+		"to a node that is not listed":   {n.a, string(unlisted.id), http.StatusBadGateway},
+		"to an address":                  {n.a, unlisted.address(), http.StatusBadGateway},
 		"to itself":                      {n.a, string(n.relay.id), http.StatusBadGateway},
 	} {
 		through := route{target: n.relay.address(), relay: newPeer(c.from.Transport, n.relay.id)}
