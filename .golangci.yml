@@ -88,6 +88,7 @@ linters:
             - "!$test"
           allow:
             - github.com/ringkv/ringkv/internal/kv/cluster/eviction
+            - github.com/ringkv/ringkv/internal/kv/limits/budget
           deny:
             - pkg: github.com/ringkv/ringkv/internal/kv/
               desc: limits are arithmetic on sizes that their callers report

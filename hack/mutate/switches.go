@@ -17,8 +17,8 @@ import (
 // mutantVariable is the environment variable that names the mutant to switch on.
 const mutantVariable = "RINGKV_MUTANT"
 
-// withSwitches returns the source of a file with a switch for each of its mutants, and the mutants that cannot have one, because they change
-// a declaration. firstNumber makes the names of the switches unique in the package.
+// withSwitches returns the source of a file with a switch for each of its mutants, and the mutants that cannot have one, because they
+// change a declaration. firstNumber makes the names of the switches unique in the package.
 func withSwitches(source string, all []*mutant, firstNumber int) (switched string, rest []*mutant, err error) {
 	file, err := parser.ParseFile(token.NewFileSet(), "", source, parser.SkipObjectResolution)
 	if err != nil {

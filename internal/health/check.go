@@ -24,7 +24,9 @@ type Node struct {
 
 // Check returns the findings that follow from o. Each of its problems makes a KVCluster Degraded, and makes doctor fail.
 func Check(o Observation, commands Commands) []Finding {
-	findings := slices.Concat(o.checkLinks(), o.checkDisks(), o.checkCPU(), o.checkLocks(), o.checkMemory(), o.checkNodeProblems(), o.checkFormat())
+	findings := slices.Concat(
+		o.checkLinks(), o.checkDisks(), o.checkCPU(), o.checkLocks(), o.checkMemory(), o.checkNodeProblems(), o.checkFormat(),
+	)
 	for i, f := range findings {
 		if f.Advice == "" {
 			findings[i].Advice = commands.Advice(f.Reason)

@@ -12,7 +12,9 @@ func TestStrandedLocksAreCounted(t *testing.T) {
 	o := Observation{Nodes: []Node{
 		{Name: "down"},
 		{Name: "n7", Status: &cluster.NodeStatus{Stranded: []cluster.StrandedLocks{{Partition: 2, Keys: 1, IsWhole: true}}}},
-		{Name: "n4", Status: &cluster.NodeStatus{Stranded: []cluster.StrandedLocks{{Partition: 1, Keys: 22}, {Partition: 1, WaitsFor: 3, Keys: 1}}}},
+		{Name: "n4", Status: &cluster.NodeStatus{Stranded: []cluster.StrandedLocks{
+			{Partition: 1, Keys: 22}, {Partition: 1, WaitsFor: 3, Keys: 1},
+		}}},
 	}}
 	var messages []string
 	for _, f := range Check(o, Commands{}) {

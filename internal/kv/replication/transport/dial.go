@@ -181,7 +181,8 @@ func (p *peer) handshake(conn net.Conn, endpoint string, header http.Header) (*o
 	}
 	h := resp.Header
 	switch {
-	case !strings.EqualFold(h.Get("Upgrade"), upgradeName) || !offers(offeredVersions, h.Get(headerProtocol)) || !isSession(h.Get(headerSession)):
+	case !strings.EqualFold(h.Get("Upgrade"), upgradeName), !offers(offeredVersions, h.Get(headerProtocol)),
+		!isSession(h.Get(headerSession)):
 		return nil, errors.New("the response is not from a ringkv peer port")
 	case h.Get(headerFrom) != string(p.id):
 		return nil, refuse(http.StatusMisdirectedRequest, "expected node %s, but %.40q answered", p.id.Short(), h.Get(headerFrom))

@@ -22,8 +22,8 @@ import (
 //  4. If the old path is still faulty, the sender writes the offset of its backlog to the spare one (u64), and then the backlog.
 //  5. The receiver closes the old path, and skips what it has read already (in_path.go).
 //
-// A move loses and repeats nothing, so a needless one does no harm. A path that is closed ends the stream, because that is the quickest sign
-// of a process that has died.
+// A move loses and repeats nothing, so a needless one does no harm. A path that is closed ends the stream, because that is the quickest
+// sign of a process that has died.
 
 // outPath is a connection that this node has dialed.
 type outPath struct {

@@ -101,6 +101,7 @@ func (t *Transport) serveRelay(w http.ResponseWriter, r *http.Request, from dial
 // splice copies in both directions until one of them ends or ctx is done. It then closes both connections.
 func splice(ctx context.Context, a, b net.Conn) {
 	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var copies sync.WaitGroup
 	for _, ends := range [][2]net.Conn{{a, b}, {b, a}} {
 		copies.Go(func() {
