@@ -354,10 +354,12 @@ func TestPipelineStopsAtATimeout(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := startTwoLeaders(t)
-			c.fill()
-			for _, n := range c.nodes {
-				unlock := c.lock()
+			for i := range 2 {
+				// A jump of the clock can count as a stall, which a leader adds to its deadlines at the next tick. The stopped clock would
+				// postpone that until the next call waits, so each call gets a new cluster.
+				c := startTwoLeaders(t)
+				c.fill()
+				n, unlock := c.nodes[i], c.lock()
 				client := c.send(n, p.lines)
 				client.timeOut(clientTimeout)
 				c.awaitEvents(n)
