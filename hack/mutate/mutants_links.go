@@ -22,8 +22,8 @@ var linkMutants = []mutant{
 	},
 	{
 		name: "step down in silence", breaks: "a leader without followers is not the sequencer",
-		file: "internal/kv/node/announcer.go", in: "func (a *announcer) Tick(",
-		old: "len(due) > 0", new: "len(due) < 0",
+		file: "internal/kv/node/announcer.go", in: "func (a *announcer) resignIfDue(",
+		old: "case !t.isResigned &&", new: "case t.isResigned &&",
 		killers: []killer{{nodeTests, "TestLostSetAffectsOnlyItsKeysAndThoseInFlight"}},
 	},
 	{

@@ -71,7 +71,7 @@ func TestLostSetAffectsOnlyItsKeysAndThoseInFlight(t *testing.T) {
 				pipeline := append(s.newPipeline(true, "SET "+b+s.name+" 10"), s.newCall(script...))
 				pipeline = append(pipeline, s.newPipeline(true, "INCR "+b+s.name)...)
 				for _, call := range pipeline {
-					call.Client = pipeline[0].Client
+					call.Client, call.Cluster = pipeline[0].Client, s == nodes[3] // a cluster client's script otherwise shares a stage
 					call.Sequential, call.Ordered = true, true
 				}
 				s.node.Submit(pipeline)
