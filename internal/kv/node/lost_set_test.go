@@ -36,6 +36,15 @@ func (s *testNode) strandLock(key string) {
 	require.Equal(s.t, twophase.OK, twophase.Decode(reply).Status)
 }
 
+// awaitOutage returns once the node has noticed that partition 0 is lost. Until then, it sends scripts without keys there.
+func (s *testNode) awaitOutage() {
+	require.Eventually(s.t, func() bool {
+		c := s.newCall(scriptArgs("ringkv.run", "return 7")...)
+		c.Deadline = time.Now().Add(500 * time.Millisecond)
+		return s.submit(c) == ":7\r\n"
+	}, testTimeout, time.Millisecond)
+}
+
 func TestLostSetAffectsOnlyItsKeysAndThoseInFlight(t *testing.T) {
 	t.Parallel()
 	for name, leaderSurvives := range map[string]bool{"the leader and a follower": false, "both followers": true} {
@@ -58,12 +67,14 @@ func TestLostSetAffectsOnlyItsKeysAndThoseInFlight(t *testing.T) {
 				status, err := nodes[3].node.Status(context.Background())
 				return err == nil && slices.Equal(stranded, status.Stranded)
 			}, testTimeout, 50*time.Millisecond)
+			for _, s := range nodes[3:] {
+				s.awaitOutage()
+			}
 
 			computes := `return redis.call('INCR', KEYS[1] .. ARGV[1])`
 			for _, s := range nodes[3:] {
 				require.Equal(t, "+OK\r\n", s.submit(s.newAtomic("MSET "+b+" 1 "+c+" 1")))
 				require.Equal(t, ":1", s.script(computes, "1", b, s.name))
-				require.Equal(t, ":7", s.script("return 7", "0"))
 				require.Equal(t, "*1\r\n:0\r\n", s.do("ringkv.scripts", "script", "exists", "0123"))
 				script := append(scriptArgs("ringkv.run", computes, b), s.name)
 				require.Equal(t, "*2\r\n:2\r\n:3\r\n", s.do(multi([]string{"INCR", b + s.name}, script)...))

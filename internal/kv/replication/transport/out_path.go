@@ -70,6 +70,16 @@ func (path *outPath) fault() error {
 	return nil
 }
 
+// confirmFault is like fault after a short wait. If one of the two processes was only held up, the path comes alive meanwhile. A wait
+// that takes much longer shows that this one was held up again, and proves nothing.
+func (path *outPath) confirmFault() error {
+	began, grace := time.Now(), path.maxSilence/5
+	if !sleep(path.ctx, grace, nil) || time.Since(began) > 3*grace {
+		return nil
+	}
+	return path.fault()
+}
+
 // prepare ties a path to the stream's lifetime.
 func (s *outStream) prepare(path *outPath) {
 	path.ctx, path.close = context.WithCancel(s.ctx)
@@ -143,10 +153,8 @@ func (s *outStream) avoidFaults(path *outPath) {
 		if err != nil {
 			continue
 		}
-		// If one of the two processes was only held up, the old path comes alive at about the same moment.
-		isOpen := sleep(path.ctx, path.maxSilence/5, nil)
-		fault := path.fault()
-		if isOpen && fault != nil {
+		fault := path.confirmFault()
+		if fault != nil {
 			s.move(path, spare, fault)
 		} else {
 			spare.conn.Close()
