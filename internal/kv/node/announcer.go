@@ -82,10 +82,14 @@ func (a *announcer) resignations(match func(*tenure) bool) (updates []cluster.Le
 
 // resignIfDue reports whether the time has just come to announce the end of a tenure. a.mu must be held.
 func (a *announcer) resignIfDue(t *tenure, now int64) bool {
-	leader := a.router.Leader(t.resignation.Partition)
+	var current cluster.Leadership
+	r := a.replicas.Get(t.resignation.Partition) // the router may not know a new partition yet
+	if r != nil {
+		current, _ = r.Leadership()
+	}
 	switch {
-	case leader == a.self:
-	case leader != "" || a.replicas.Get(t.resignation.Partition) == nil:
+	case current.Leader.Node == a.self:
+	case current.Leader.Node != "" || r == nil:
 		delete(a.led, t.resignation.Partition)
 	case t.endedAt == 0:
 		t.endedAt = now
