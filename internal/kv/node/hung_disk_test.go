@@ -147,10 +147,17 @@ func TestHungVolumesOfAnIdleClusterAreReported(t *testing.T) {
 
 func TestColdValuesAreServedWhileTheLeadersReadsHang(t *testing.T) {
 	t.Parallel()
-	for name, isForwarded := range map[string]bool{"to its own clients": false, "to another node's": true} {
+	for name, c := range map[string]struct{ isForwarded, lacksLease bool }{
+		"to its own clients": {}, "to another node's": {isForwarded: true}, "without a lease": {lacksLease: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			nodes := startWithHangingVolumes(t, 1, func(n *nodetest.Node) { n.Options.Tiering, n.Options.MemoryLimit = true, 4<<20 })
+			nodes := startWithHangingVolumes(t, 1, func(n *nodetest.Node) {
+				n.Options.Tiering, n.Options.MemoryLimit = true, 4<<20
+				if c.lacksLease {
+					n.Options.Timing.LeaseTicks = 1
+				}
+			})
 			const keys = 150
 			value := strings.Repeat("v", 60<<10)
 			sick := nodetest.Leader(t, 0, nodes...)
@@ -158,7 +165,7 @@ func TestColdValuesAreServedWhileTheLeadersReadsHang(t *testing.T) {
 				require.Equal(t, "+OK\r\n", sick.Do("SET", fmt.Sprint("k", i), value))
 			}
 			reader := sick
-			if isForwarded {
+			if c.isForwarded {
 				reader = nodes[(slices.Index(nodes, sick)+1)%len(nodes)]
 			}
 			hang(t, &volumeOf(sick).reads)

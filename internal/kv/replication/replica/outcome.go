@@ -93,6 +93,7 @@ func (r *Replica) stopLeading() {
 	r.endPause(cluster.ErrNotLeader)
 	r.reads.requeueParked(&r.queue)
 	r.reads.fail(r)
+	r.returnColdReads()
 	r.hooks.notify(SteppedDown)
 }
 

@@ -104,16 +104,40 @@ func (r *Replica) fetchForRead(req *Request) {
 		return
 	}
 	l := req.Call.Loads
+	r.reads.fetching = append(r.reads.fetching, coldRead{req, l})
 	l.Schedule(r.host.Background, func() {
 		l.Reserve()
 		_ = l.Fetch() // the store records the error
 		l.HandOver()
 		r.host.Post(r, func() {
+			i := slices.Index(r.reads.fetching, coldRead{req, l})
+			if i < 0 {
+				l.Release()
+				return
+			}
+			r.reads.fetching = slices.Delete(r.reads.fetching, i, i+1)
 			if !r.Submit(req) {
 				r.host.Finish(req, NotExecuted)
 			}
 		})
 	})
+}
+
+// coldRead is a read whose values are being fetched.
+type coldRead struct {
+	req   *Request
+	loads *store.Loads
+}
+
+// returnColdReads rejects the reads that wait for the disk, which may be why the replica has stopped leading. A fetch cannot be canceled,
+// so it keeps its values, and releases them when it ends.
+func (r *Replica) returnColdReads() {
+	fetching := r.reads.fetching
+	r.reads.fetching = nil
+	for _, c := range fetching {
+		c.req.Call.Loads = nil
+		r.host.Finish(c.req, NotExecuted)
+	}
 }
 
 // hasLostValue reports whether a cold value could not be read, and quarantines the replica if so.
