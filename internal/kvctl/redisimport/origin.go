@@ -106,7 +106,7 @@ func (o *Origin) at(host, port string) *Origin {
 	}
 	other := *o
 	other.address = net.JoinHostPort(host, port)
-	if o.tlsConfig != nil && net.ParseIP(host) == nil { // for an IP address, verify the name that the user gave
+	if o.tlsConfig != nil && net.ParseIP(host) == nil { // see dial for an IP address
 		other.tlsConfig = o.tlsConfig.Clone()
 		other.tlsConfig.ServerName = host
 	}
@@ -144,21 +144,43 @@ func (o *Origin) Dial(ctx context.Context) (*respclient.Conn, error) {
 	return conn, err
 }
 
+// dial opens a socket, with TLS if the server uses it. The certificate of a node that is announced by IP address may have the name that
+// the user gave, if all nodes share it, or that address.
+func (o *Origin) dial(ctx context.Context) (net.Conn, error) {
+	if o.tlsConfig == nil {
+		return new(net.Dialer).DialContext(ctx, "tcp", o.address)
+	}
+	socket, err := o.dialTLS(ctx, o.tlsConfig.ServerName)
+	host, _, _ := net.SplitHostPort(o.address)
+	if errors.As(err, new(x509.HostnameError)) && host != o.tlsConfig.ServerName {
+		return o.dialTLS(ctx, host)
+	}
+	return socket, err
+}
+
+// dialTLS opens a socket, and requires a certificate for the given name or IP address.
+func (o *Origin) dialTLS(ctx context.Context, name string) (net.Conn, error) {
+	socket, err := new(net.Dialer).DialContext(ctx, "tcp", o.address)
+	if err != nil {
+		return nil, err
+	}
+	config := o.tlsConfig.Clone()
+	config.ServerName = name
+	secured := tls.Client(socket, config)
+	if err := secured.HandshakeContext(ctx); err != nil {
+		_ = socket.Close() // the handshake error takes precedence
+		return nil, fmt.Errorf("%s: %w", o.address, err)
+	}
+	return secured, nil
+}
+
 // connect dials the server and authenticates.
 func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	socket, err := new(net.Dialer).DialContext(ctx, "tcp", o.address)
+	socket, err := o.dial(ctx)
 	if err != nil {
 		return nil, nil, err
-	}
-	if o.tlsConfig != nil {
-		secured := tls.Client(socket, o.tlsConfig)
-		if err := secured.HandshakeContext(ctx); err != nil {
-			_ = socket.Close() // the handshake error takes precedence
-			return nil, nil, fmt.Errorf("%s: %w", o.address, err)
-		}
-		socket = secured
 	}
 	counted := &countedConn{Conn: socket}
 	conn := respclient.NewConn(counted)
