@@ -85,12 +85,15 @@ func defaultProvider(transport http.RoundTripper) credentials.Provider {
 	return identity
 }
 
-// tokenTransport turns a temporary status into an ErrTokenService. The library's errors do not have the status.
+// tokenTransport turns a temporary failure into an ErrTokenService. The library's errors do not have the status.
 type tokenTransport struct{ base http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
 func (t tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.base.RoundTrip(r)
+	if err != nil && hasTokenService() && !retry.IsMisconfigured(err) { // a metadata service, by contrast, may not exist
+		return nil, fmt.Errorf("%w: %w", ErrTokenService, err)
+	}
 	if err != nil || !retry.IsTemporaryStatus(response.StatusCode) {
 		return response, err
 	}

@@ -73,19 +73,24 @@ func (s *sender) token(ctx context.Context) (token, error) {
 	if old != nil && time.Now().Before(old.expiry) {
 		return *old, nil
 	}
-	return t, tokenError{err}
+	return t, tokenError{cause: err, hasIdentity: old != nil}
 }
 
 // tokenError is the ErrTokenService or the ErrAccessDenied of a request for a token.
-type tokenError struct{ cause error }
+type tokenError struct {
+	cause       error
+	hasIdentity bool // the service has issued a token before
+}
 
 func (e tokenError) Error() string {
 	return fmt.Sprintf("%s: cannot get a token: %.1000q", e.Unwrap(), strings.Join(strings.Fields(e.cause.Error()), " "))
 }
 
-// Unwrap takes the lack of a response for ErrAccessDenied, because that is also what a machine without an identity gets.
+// Unwrap takes the lack of a first response for ErrAccessDenied, because that is also what a machine without an identity gets.
 func (e tokenError) Unwrap() error {
-	if retry.IsTemporaryStatus(tokenStatus(e.cause)) {
+	status := tokenStatus(e.cause)
+	isSilent := status == 0 && !errors.Is(e.cause, ErrAccessDenied)
+	if retry.IsTemporaryStatus(status) || (isSilent && e.hasIdentity) {
 		return ErrTokenService
 	}
 	return ErrAccessDenied
