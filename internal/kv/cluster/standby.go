@@ -137,6 +137,8 @@ type StandbyStatus struct {
 	Message string        `json:"message,omitempty" display:"long"`
 	// SwitchoverSent is set on a standby whose request for a switchover the primary may still act on.
 	SwitchoverSent bool `json:"switchoverSent,omitempty"`
+	// LacksConditionalWrites is set on a standby if the primary's backup location cannot keep two standbys from being promoted at once.
+	LacksConditionalWrites bool `json:"lacksConditionalWrites,omitempty"`
 	// Fork is set for a superseded cluster.
 	Fork *Fork `json:"fork,omitempty"`
 	// Reshapes lists the splits and merges of the primary that the standby waits for the coordinator to add to the map.

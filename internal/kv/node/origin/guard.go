@@ -89,6 +89,14 @@ func (g *guardedBucket) Create(ctx context.Context, name string, body []byte) er
 	return g.Bucket.Create(ctx, name, body)
 }
 
+// IgnoresConditions serves bucket.IgnoresConditions.
+func (g *guardedBucket) IgnoresConditions(ctx context.Context, name string) (bool, error) {
+	if err := g.service.permit(ctx, g.Bucket, g.location); err != nil {
+		return false, err
+	}
+	return bucket.IgnoresConditions(ctx, g.Bucket, name)
+}
+
 // Delete implements bucket.Bucket.
 func (g *guardedBucket) Delete(ctx context.Context, name string) error {
 	if err := g.service.permit(ctx, g.Bucket, g.location); err != nil {

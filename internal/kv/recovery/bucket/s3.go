@@ -9,8 +9,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
@@ -26,6 +28,8 @@ type s3 struct {
 	prefix     string // which the credentials may list
 	encryption encrypt.ServerSide
 	policies   s3Policies
+	// needsVirtualHost is set once the store has refused a request with the bucket's name in the path.
+	needsVirtualHost atomic.Bool
 }
 
 func openS3(bucket, dirName string, o Options, transport *http.Transport) (Bucket, error) {
@@ -67,6 +71,7 @@ func openS3(bucket, dirName string, o Options, transport *http.Transport) (Bucke
 	s.regional.connect = func(region string) (*minio.Core, error) {
 		c, err := minio.NewCore(host, &minio.Options{
 			Creds: creds, Secure: secure, Region: region, Transport: roundTripper, MaxRetries: 1, // counts the first attempt
+			BucketLookupViaURL: s.addressStyle,
 		})
 		if err == nil && o.Endpoint != "" && !strings.Contains(host, ".dualstack.") {
 			c.SetS3EnableDualstack(false) // the dual-stack name would bypass an IPv4 VPC endpoint
@@ -81,6 +86,14 @@ func openS3(bucket, dirName string, o Options, transport *http.Transport) (Bucke
 	r := newRemote(s, "s3://"+bucket, dirName, o.Endpoint)
 	s.prefix = r.prefix
 	return r, nil
+}
+
+// addressStyle leaves the choice to the library, which uses the path except for a few vendors, until the store refuses that.
+func (s *s3) addressStyle(url.URL, string) minio.BucketLookupType {
+	if s.needsVirtualHost.Load() {
+		return minio.BucketLookupDNS
+	}
+	return minio.BucketLookupAuto
 }
 
 // endpointFromEnvironment returns the endpoint that the AWS tools would use instead of Amazon's, if any, and the variable that sets it.

@@ -68,6 +68,15 @@ func isWrongRegion(r minio.ErrorResponse) bool {
 	return false
 }
 
+// refusesPathStyle reports whether the store wants the bucket's name in the host name. There is no standard error for that.
+func refusesPathStyle(r minio.ErrorResponse) bool {
+	switch r.Code {
+	case "PathStyleDomainForbidden", "SecondLevelDomainForbidden", "InvalidPathAccess": // Tencent COS, Alibaba OSS, Volcengine TOS
+		return true
+	}
+	return strings.Contains(strings.ToLower(r.Message), "virtual host")
+}
+
 // quote returns the store's error code and message.
 func quote(r minio.ErrorResponse) string {
 	if r.Message == "" {

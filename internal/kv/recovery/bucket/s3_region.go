@@ -38,9 +38,14 @@ func (s *s3) client(ctx context.Context) *minio.Core {
 	return c.current.Load()
 }
 
-// inRegion makes a call in the bucket's region. If the library may not ask for that, it learns it from the first error.
+// inRegion makes a call in the bucket's region. If the library may not ask for that, it learns it from the first error. It learns
+// in the same way that the bucket's name must be in the host name.
 func inRegion[T any](ctx context.Context, s *s3, call s3Call[T]) (T, error) {
 	result, err := call(ctx, s.client(ctx))
+	if refusesPathStyle(minio.ToErrorResponse(err)) {
+		s.needsVirtualHost.Store(true)
+		result, err = call(ctx, s.client(ctx))
+	}
 	if r := minio.ToErrorResponse(err); r.Region != "" && (isWrongRegion(r) || r.Code == "AccessDenied") {
 		return call(ctx, s.client(ctx))
 	}

@@ -73,6 +73,60 @@ func TestLargeObjectsOnGoogleCloudStorage(t *testing.T) {
 	}
 }
 
+func TestStoreWithoutPathStyleAddresses(t *testing.T) {
+	for _, test := range []struct{ code, message, region string }{
+		{"PathStyleDomainForbidden", "The bucket must be addressed using COS virtual-styled domain.", ""},
+		{"InvalidPathAccess", "Forbidden path to access server.", "cn-beijing"},
+		{"InvalidRequest", "Virtual host domain is required while accessing a specific bucket.", ""},
+	} {
+		s := buckettest.New(t)
+		var refused atomic.Int64
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Host == "backups.store.test" {
+				virtualHosted(s).ServeHTTP(w, r)
+				return
+			}
+			refused.Add(1)
+			w.WriteHeader(http.StatusForbidden)
+			_, _ = fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", test.code, test.message)
+		}))
+		t.Cleanup(server.Close)
+		s.Options.Endpoint, s.Options.Region = "http://store.test", test.region
+		b, err := bucket.OpenVia(s.Options, server.Listener.Addr().String(), false)
+		require.NoError(t, err)
+		require.NoError(t, b.Create(t.Context(), "dir/a", nil), test.code)
+		require.Empty(t, content(t, b, "dir/a"))
+		dirs, err := b.ListDirs(t.Context(), "")
+		require.NoError(t, err)
+		require.Equal(t, []string{"dir"}, dirs)
+		require.EqualValues(t, 1, refused.Load())
+	}
+}
+
+func TestStoreWithoutConditionalWritesIsNoticed(t *testing.T) {
+	for _, treatment := range []string{"honored", "ignored", "refused"} {
+		s := buckettest.New(t)
+		s.Intercept = func(w http.ResponseWriter, r *http.Request) bool {
+			switch {
+			case r.Header.Get("If-None-Match") == "" || treatment == "honored":
+				return false
+			case treatment == "refused":
+				w.WriteHeader(http.StatusNotImplemented)
+				_, _ = io.WriteString(w, "<Error><Code>NotImplemented</Code></Error>")
+			default:
+				r.Header.Del("If-None-Match")
+				s.ServeUnsigned(w, r)
+			}
+			return true
+		}
+		for range 2 { // the object exists the second time
+			ignores, err := bucket.IgnoresConditions(t.Context(), s.Open(t), "probe")
+			require.NoError(t, err, treatment)
+			require.Equal(t, treatment != "honored", ignores, treatment)
+		}
+	}
+}
+
 func TestPrivateCAWithAndWithoutProxy(t *testing.T) {
 	for _, proxied := range []bool{false, true} {
 		s := buckettest.New(t)

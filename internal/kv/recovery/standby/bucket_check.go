@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 )
@@ -59,4 +60,38 @@ func (s *session) checkBucket(ctx context.Context, b bucket.Bucket, checks *curs
 	s.tidyLater(b, written, number)
 	_, err = getObject(ctx, b, written.name(number))
 	return err
+}
+
+// checkConditionalWrites finds out, once for each location, whether the bucket can decide between two claims; see claim.
+func (s *session) checkConditionalWrites() {
+	var opened lazyBucket
+	var checked cluster.BackupLocation
+	for s.await(s.ctx, func() bool { return s.record.Phase == phaseStandby }) == nil && s.ctx.Err() == nil {
+		f, open := s.follows()
+		if f.Location != checked {
+			b, _ := opened.open(open, f.Location) // the other users of the bucket report why it fails
+			ignores, isKnown := s.ignoresConditions(b)
+			s.update(func() { s.lacksConditionalWrites = ignores })
+			if isKnown {
+				checked = f.Location
+			}
+		}
+		s.pause(s.ctx, bucketCheckInterval, func() bool { return false })
+	}
+}
+
+// ignoresConditions tests a bucket, which may be nil. It writes nothing to one that the primary does not use.
+func (s *session) ignoresConditions(b bucket.Bucket) (ignores, isKnown bool) {
+	if b == nil {
+		return false, false
+	}
+	ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
+	defer cancel()
+	primary := s.view().record.Timeline.Primary
+	dirs, err := b.ListDirs(ctx, primary+"/")
+	if err != nil || len(dirs) == 0 {
+		return false, false
+	}
+	ignores, err = bucket.IgnoresConditions(ctx, b, primary+"/standby/conditions")
+	return ignores, err == nil
 }

@@ -51,6 +51,9 @@ type shared struct {
 
 	bucketFailure, linkFailure transportFailure
 
+	// lacksConditionalWrites is set if the primary's backup location is known to ignore the condition of a write.
+	lacksConditionalWrites bool
+
 	// fenced is set once this session has fenced all partitions in the current phase.
 	fenced bool
 	// redefined is cluster.Fork.Redefined, on a superseded cluster.
@@ -156,6 +159,7 @@ func (s *session) run() {
 	s.tasks.Go((&sender{session: s}).run)
 	s.tasks.Go(s.obeySettings)
 	s.tasks.Go(s.checkSpareBucket)
+	s.tasks.Go(s.checkConditionalWrites)
 	var delays backoff
 	for s.ctx.Err() == nil {
 		err := s.resume()

@@ -202,6 +202,7 @@ func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *pro
 	r := &v.record
 	status.Point, status.LagSeconds = r.pointTime(), secondsBetween(r.pointTime(), s.now())
 	status.MaxLossSeconds, status.Transport, status.PeerRole = r.Point.MaxLossSeconds, v.transport(), cluster.Primary
+	status.LacksConditionalWrites = v.lacksConditionalWrites
 	status.SwitchoverSent = v.isSwitchoverPending() || time.Since(s.started) < requestLifetime // an earlier session may have sent it
 	if f, _ := s.follows(); f.Address != "" && f.Location.URL == "" {
 		status.Transport = "Direct"
