@@ -21,7 +21,7 @@ var exempt = map[string]string{
 	"it changes only the state of its connection": `quit reset discard unwatch readonly readwrite asking wait waitaof monitor
 		client|`,
 	"it reports or resets state whose size a limit bounds": `time role lastsave memory| command|count config| slowlog| latency| acl| module|
-		sentinel| cluster| pubsub|numpat script| function| ft.info ft._list ft.config|get ft.aliasdel ft.cursor|del`,
+		sentinel| cluster| pubsub|numpat script| function| ft.info ft._list ft.config|get ft.aliasdel ft.aliaslist ft.cursor|del`,
 	"it is refused, or has no work of its own": `save bgsave bgrewriteaof shutdown replicaof slaveof failover sync psync
 		replconf migrate`,
 	"it is off unless the server enables it for tests": "debug|",

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/search/arguments"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
 )
@@ -98,6 +99,27 @@ func AliasUpdate(s *Session, args [][]byte, r *command.Reply) error {
 // AliasDel is FT.ALIASDEL alias.
 func AliasDel(s *Session, args [][]byte, r *command.Reply) error {
 	return s.change(r, func(c schema.Catalog) (schema.Catalog, error) { return s.dropAlias(c, args[1]) })
+}
+
+// AliasList is FT.ALIASLIST index. As in Redis, the index cannot be named by an alias.
+func AliasList(s *Session, args [][]byte, r *command.Reply) error {
+	c, err := s.Service.Catalog(&s.Caller)
+	if err != nil {
+		return err
+	}
+	d, err := s.lookup(c, args[1])
+	if err == nil && d.Name != string(args[1]) {
+		err = indexapi.ErrNoIndex
+	}
+	if err != nil {
+		return ifNoIndex(err, "SEARCH_INDEX_NOT_FOUND Index not found: "+arguments.Shown(string(args[1])))
+	}
+	aliases := c.Declaration(d).Aliases
+	r.Set(len(aliases))
+	for _, alias := range aliases {
+		r.BulkString(alias)
+	}
+	return nil
 }
 
 // dropAlias removes an alias, if the client may use the index that has it.

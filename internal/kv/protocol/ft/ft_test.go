@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/nodetest"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 var bulkLength = regexp.MustCompile(`^\$\d+$`)
@@ -62,6 +63,7 @@ func TestRepliesHaveTheShapesThatClientsRead(t *testing.T) {
 			"*2 *2 :1 *2 n 2 :0", "*2 " + results("*1 %2 +extra_attributes %1 n 2 +values *0", ":1") + " :0",
 		},
 		"FT.TAGVALS i t":          {"*1 a", "~1 a"},
+		"FT.ALIASLIST i":          {"*1 alias", "~1 alias"},
 		"FT._LIST":                {"*1 i", "~1 i"},
 		"FT.CONFIG GET minprefix": {"*1 *2 +MINPREFIX 1", "%1 +MINPREFIX 1"},
 	} {
@@ -71,6 +73,12 @@ func TestRepliesHaveTheShapesThatClientsRead(t *testing.T) {
 	assert.Regexp(t, `^\*52 \+index_name i \+index_options \*0 \+index_definition \*6 \+key_type HASH \+prefixes \*1 k \+default_score 1 `+
 		`\+attributes \*2 \*9 \+identifier t \+attribute t \+type TAG \+SEPARATOR , \+SORTABLE \*6 .* NUMERIC \+num_docs :2 `,
 		resp2("FT.INFO i"))
+	for _, section := range []string{"search", "modules", "everything"} {
+		fixture.WaitFor(t, "the index in INFO "+section, func() bool {
+			return strings.Contains(resp2("INFO "+section), "search_number_of_indexes:1")
+		})
+	}
+	assert.NotContains(t, resp2("INFO"), "search_number_of_indexes")
 	assert.Contains(t, resp3("FT.INFO i"), "%5 +identifier t +attribute t +type TAG +SEPARATOR , +flags *1 SORTABLE")
 
 	for command, expected := range map[string]string{
@@ -79,6 +87,8 @@ func TestRepliesHaveTheShapesThatClientsRead(t *testing.T) {
 		"FT.AGGREGATE none *":      "-none: no such index",
 		"FT.INFO none":             "-Unknown index name",
 		"FT.DROPINDEX none DD":     "-Unknown Index name",
+		"FT.ALIASLIST none":        "-SEARCH_INDEX_NOT_FOUND Index not found: none",
+		"FT.ALIASLIST alias":       "-SEARCH_INDEX_NOT_FOUND Index not found: alias",
 		"FT.ALIASDEL none":         "-Alias does not exist",
 		"FT.SEARCH i (":            "-Syntax error at offset 1 near '': expected )",
 		"FT.CURSOR READ i x":       "-Bad cursor ID",

@@ -10,17 +10,17 @@ import (
 // infoOrder is the order of INFO sections: Redis's sections, then ringkv's own.
 var infoOrder = []string{
 	"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Modules", "Commandstats", "Errorstats",
-	"Latencystats", "Cluster", "Keyspace", "Ringkv", "Tiering",
+	"Latencystats", "Cluster", "Keyspace", "Search", "Ringkv", "Tiering",
 }
 
 // notByDefault lists the sections that INFO shows only on request.
-var notByDefault = []string{"commandstats", "latencystats"}
+var notByDefault = []string{"commandstats", "latencystats", "search"}
 
 // needKeyspace lists the sections that require key counts from the leaders.
 var needKeyspace = []string{"Stats", "Keyspace", "Ringkv"}
 
 // needBackend lists the sections with fields from the backend, which may block behind a slow command.
-var needBackend = append([]string{"Memory", "Persistence", "Tiering"}, needKeyspace...)
+var needBackend = append([]string{"Memory", "Persistence", "Search", "Tiering"}, needKeyspace...)
 
 // infoRequest is the set of sections that a client requested.
 type infoRequest struct {
@@ -34,7 +34,9 @@ func parseInfo(args [][]byte) infoRequest {
 	for _, a := range args {
 		switch name := strings.ToLower(string(a)); name {
 		case "all", "everything":
-			w.everything = true // the two differ only in module sections, which ringkv lacks
+			w.everything = true // in Redis, only the second has the sections of modules
+		case "modules":
+			w.names = append(w.names, name, "search")
 		case "default":
 			w.defaults = true
 		default:

@@ -173,6 +173,7 @@ var handlers = map[string]handler{
 	"ft.aliasadd":    searchHandler(ft.AliasAdd),
 	"ft.aliasupdate": searchHandler(ft.AliasUpdate),
 	"ft.aliasdel":    searchHandler(ft.AliasDel),
+	"ft.aliaslist":   searchHandler(ft.AliasList),
 	"ft.search":      searchHandler(ft.Search),
 	"ft.aggregate":   searchHandler(ft.Aggregate),
 	"ft.cursor|read": searchHandler(ft.CursorRead),

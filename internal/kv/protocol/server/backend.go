@@ -81,6 +81,10 @@ func (b backend) Info() []resp.InfoSection {
 			{Name: "replicas", Value: strconv.Itoa(len(s.Replicas))},
 			{Name: "leaders", Value: strconv.Itoa(leaders)},
 		}},
+		{Name: "Search", Fields: []resp.InfoField{
+			{Name: "search_number_of_indexes", Value: strconv.Itoa(s.Indexes.Count)},
+			{Name: "search_used_memory_indexes", Value: count(s.IndexBytes())},
+		}},
 		tieringInfo(s.Tier),
 	}
 }

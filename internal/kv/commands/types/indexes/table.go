@@ -54,6 +54,9 @@ var Commands = []*command.Spec{
 		Syntax: "alias index", Since: "1.0.0", Summary: "Points a new or an existing alias at an index.",
 	}),
 	spec("ft.aliasdel", 2, changes, command.Docs{Syntax: "alias", Since: "1.0.0", Summary: "Removes an alias."}),
+	spec("ft.aliaslist", 2, reads, command.Docs{
+		Syntax: "index", Since: "8.10.0", Complexity: "O(N) for N aliases", Summary: "Lists the aliases of an index.",
+	}),
 	spec("ft.search", -3, reads, command.Docs{
 		Syntax: "index query [NOCONTENT] [WITHSCORES] [NOSTOPWORDS] [INKEYS count key [key ...]] [INFIELDS count field [field ...]] " +
 			"[RETURN count field [field ...]] [SLOP slop] [INORDER] [SORTBY field [ASC | DESC]] [LIMIT offset count] " + queryOptions,
