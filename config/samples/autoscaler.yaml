@@ -9,7 +9,7 @@ spec:
     apiVersion: ringkv.dev/v1alpha1
     kind: KVCluster
     name: demo
-  minReplicas: 3
+  minReplicas: 3 # at least the replication factor
   maxReplicas: 12
   metrics:
     - type: ContainerResource # ignores sidecars

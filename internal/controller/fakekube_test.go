@@ -58,6 +58,8 @@ type fakeKube struct {
 	machines       map[string]string    // the Kubernetes node of each pod, if not the default
 	strandedClaims map[string]types.UID // by pod: a claim whose volume no machine can mount
 	watching       bool
+	// expansion, if set, is the condition that a claim gets instead of a larger capacity. A new pod completes a pending one.
+	expansion *corev1.PersistentVolumeClaimCondition
 
 	nodesMu      sync.Mutex                // guards the fields below
 	nodes        map[string]corev1.PodSpec // specs of the running pods
@@ -416,7 +418,14 @@ func (k *fakeKube) volume(ctx context.Context, claim *corev1.PersistentVolumeCla
 		claim.Spec.VolumeName = "pv-" + string(claim.UID)
 		return k.write(api.Update(ctx, claim))
 	case claim.Spec.VolumeName != "" && !claim.Status.Capacity.Storage().Equal(*claim.Spec.Resources.Requests.Storage()):
-		claim.Status.Phase = corev1.ClaimBound
+		if k.expansion != nil && len(claim.Status.Conditions) == 0 {
+			claim.Status.Conditions = []corev1.PersistentVolumeClaimCondition{*k.expansion}
+			return k.write(api.Status().Update(ctx, claim))
+		}
+		if k.expansion != nil && (i < 0 || pods[i].CreationTimestamp.Before(&k.expansion.LastTransitionTime)) {
+			return nil
+		}
+		claim.Status.Phase, claim.Status.Conditions = corev1.ClaimBound, nil
 		claim.Status.Capacity = corev1.ResourceList{corev1.ResourceStorage: *claim.Spec.Resources.Requests.Storage()}
 		return k.write(api.Status().Update(ctx, claim))
 	}

@@ -135,6 +135,14 @@ func (r *Reconciler) growVolumes(ctx context.Context, s *scope) error {
 		if change.waiting != "" {
 			s.growing = append(s.growing, change.waiting)
 		}
+		if change.waiting != "" && needsRemount(claim, s.pods[ordinal], r.Clock()) {
+			s.remounts = append(s.remounts, s.pods[ordinal].Name)
+		}
+	}
+	isWaiting := len(s.growing) > 0 && len(s.remounts) == 0 && !s.maintenance.stopped // a file system grows only while it is mounted
+	if r.runners.getOrStart(s.kvc).timers.since("expansion", isWaiting, r.Clock()) > expansionTimeout {
+		s.refuse(health.StorageRefused, fmt.Sprintf("no result after %d minutes of %s. `kubectl describe pvc --namespace %s` shows why",
+			int(expansionTimeout.Minutes()), joinLimited(s.growing), s.kvc.Namespace))
 	}
 	for _, fault := range slices.Sorted(maps.Keys(problems)) {
 		s.refuse(health.StorageRefused, joinLimited(problems[fault])+": "+fault)

@@ -143,7 +143,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		r.decideSecurity,        // security settings of the pods
 		r.applyObjects,          // StatefulSet, Services and the rest
 		r.growVolumes,           // if storage.size was raised
-		r.restartPods,           // at most one, if the template changed
+		r.restartPods,           // at most one, if the template changed or a file system cannot grow while mounted
 		r.rescueVolumes,         // whose claims were deleted
 		r.replaceVolume,         // at most one, if a pod is annotated, its claim deleted, its machine gone, or the storage class changed
 		r.adoptSecrets,          // after an orphaning deletion

@@ -19,7 +19,7 @@ type restartPlan struct {
 	// broken is true if pod serves nothing and can be deleted. Otherwise it is evicted, so that the disruption budget
 	// protects against a concurrent drain. Either way, the node transfers its leaderships before it stops.
 	broken bool
-	// pending are the pods that still run an older template.
+	// pending are the pods that still run an older template, or must mount their volume again.
 	pending []string
 	// waiting is the reason why the next restart is delayed.
 	waiting string
@@ -39,8 +39,8 @@ type restartPlan struct {
 //	older     serving        otherwise              wait
 //
 // A pod is broken if the kubelet reports it not ready and it does not respond to the operator either. A single observer
-// could be the one that is partitioned.
-func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, result *coordinator.Result) restartPlan {
+// could be the one that is partitioned. The pods named in remounts are treated as if their template were older.
+func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, result *coordinator.Result, remounts ...string) restartPlan {
 	var out restartPlan
 	if sts == nil || sts.Status.ObservedGeneration < sts.Generation || sts.Status.UpdateRevision == "" {
 		return out // the StatefulSet controller has not observed the template yet
@@ -51,7 +51,7 @@ func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, result *coor
 	var blocker string
 	for _, n := range ordinals {
 		pod := pods[n]
-		outdated := !objects.IsPodCurrent(sts, pod)
+		outdated := !objects.IsPodCurrent(sts, pod) || slices.Contains(remounts, pod.Name)
 		if outdated {
 			out.pending = append(out.pending, pod.Name)
 		}

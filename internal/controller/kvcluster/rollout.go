@@ -22,7 +22,7 @@ func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 		return nil
 	}
 	runner := r.runners.getOrStart(s.kvc)
-	s.maintenance.restartPlan = planRestart(s.statefulSet, s.pods, s.result)
+	s.maintenance.restartPlan = planRestart(s.statefulSet, s.pods, s.result, s.remounts...)
 	stuck := stuckPod(s.maintenance.restartPlan, s.pods, s.result)
 	if runner.timers.since("stuck pod", stuck != nil, r.Clock()) > stuckGrace && s.othersMissing(stuck.Name) == "" {
 		s.maintenance.pod = stuck
@@ -67,7 +67,11 @@ func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 		return err
 	}
 	runner.restarted = pod.UID
-	r.event(s, corev1.EventTypeNormal, "PodRestarted", "Restart", "replacing %s because the pod template changed (%d left)", pod.Name,
+	cause := "the pod template changed"
+	if slices.Contains(s.remounts, pod.Name) {
+		cause = "its file system grows only when it is mounted again"
+	}
+	r.event(s, corev1.EventTypeNormal, "PodRestarted", "Restart", "replacing %s because %s (%d left)", pod.Name, cause,
 		len(s.maintenance.pending)-1)
 	return nil
 }

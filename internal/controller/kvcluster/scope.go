@@ -116,6 +116,7 @@ type scope struct {
 
 	maintenance  maintenanceState
 	growing      []string // descriptions of volume expansions in progress
+	remounts     []string // pods that must restart to complete one
 	classMissing bool     // a claim waits for a StorageClass that does not exist
 
 	// awaitsCollector is true until Kubernetes has deleted the retained password of a deleted record, so that it can be created again.

@@ -90,7 +90,7 @@ type resize struct {
 //	large enough                             nothing, however large it is
 //	too small, requests less than wanted     request it, if the class allows expansion
 //	too small, requests more than wanted     lower the pending request
-//	too small, requests the wanted size      wait
+//	too small, requests the wanted size      wait, unless the expansion has failed
 //
 // class is nil if the claim has no existing StorageClass.
 func decideResize(claim *corev1.PersistentVolumeClaim, wanted resource.Quantity, class *storagev1.StorageClass) resize {
@@ -109,6 +109,8 @@ func decideResize(claim *corev1.PersistentVolumeClaim, wanted resource.Quantity,
 	}
 	grows := resize{waiting: fmt.Sprintf("expanding %s from %s to %s", claim.Name, has.String(), wanted.String())}
 	switch c := asked.Cmp(wanted); {
+	case c == 0 && expansionFailure(claim) != "":
+		return resize{refused: expansionFailure(claim)}
 	case c == 0:
 		return grows
 	case c < 0 && (class == nil || !ptr.Deref(class.AllowVolumeExpansion, false)):
