@@ -30,6 +30,19 @@ type backupObservation struct {
 	refused    *health.Finding        // why spec.backup cannot be honored
 	status     *cluster.BackupsStatus // nil if the nodes did not respond
 	fetchError string                 // why status is nil
+	// annotatesAccount is set if the nodes may get their identity from spec.serviceAccountAnnotations.
+	annotatesAccount bool
+}
+
+// problem returns the problem that the nodes report, or nil. It adds the cause that they cannot know of: a cloud's webhook gives an
+// identity only to new pods.
+func (b *backupObservation) problem() *cluster.BackupProblem {
+	p := b.status.Problem
+	if p == nil || p.Reason != cluster.BackupCredentialsRefused || !b.annotatesAccount {
+		return p
+	}
+	advice := ". If the pods are older than spec.serviceAccountAnnotations, restart them with kubectl rollout restart"
+	return &cluster.BackupProblem{Reason: p.Reason, Message: p.Message + advice}
 }
 
 // observeBackups fetches the backup status from the nodes and decides what the pods must mount to reach the backup
@@ -40,6 +53,7 @@ func (r *Reconciler) observeBackups(ctx context.Context, s *scope) error {
 		return nil
 	}
 	observed := &backupObservation{location: objects.BackupLocation(&desired.BackupPlace, desired.Encryption, objects.BackupURL)}
+	observed.annotatesAccount = len(s.kvc.Spec.ServiceAccountAnnotations) > 0
 	s.backups = observed
 	var err error
 	s.backupMounts, err = r.desiredBackupMounts(ctx, s)
@@ -175,7 +189,7 @@ func (in conditionInput) backedUp() condition.Value {
 		return condition.Unknown(health.NotObserved, "the nodes have not read %s yet", b.location.URL)
 	}
 	last := newestComplete(b.status)
-	switch p := b.status.Problem; {
+	switch p := b.problem(); {
 	case p != nil && p.Reason == cluster.BackupDrill:
 		return condition.Unknown(string(p.Reason), "a drill takes no backups")
 	case p != nil && p.Reason.IsHold():

@@ -43,6 +43,9 @@ func TestBackedUpCondition(t *testing.T) {
 		"the bucket has been unreachable since a restart": {withStatus(func(s *cluster.BackupsStatus) {
 			s.ListedAt, s.Backups, s.Problem = 0, nil, &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable}
 		}), "False BucketUnreachable", "have not read s3://acme yet"},
+		"the pods may lack their new identity": {with(withStatus(func(s *cluster.BackupsStatus) {
+			s.Problem = &cluster.BackupProblem{Reason: cluster.BackupCredentialsRefused}
+		}), func(s *conditionInput) { s.backups.annotatesAccount = true }), "False CredentialsRefused", "kubectl rollout restart"},
 		"it is damaged": {withStatus(func(s *cluster.BackupsStatus) { s.Backups[0].Damage = "an object is gone" }),
 			"False BackupDamaged", "an object is gone"},
 		"the location was not read yet": {withStatus(func(s *cluster.BackupsStatus) { s.ListedAt = 0 }), "Unknown NotObserved", ""},
