@@ -146,8 +146,8 @@ type RebalanceStatus struct {
 
 	// Human-readable progress: "100%" when the cluster is balanced, a lower percentage during a
 	// rebalance, "Pending" before moves can start, "Finishing" while old replicas are deleted,
-	// "Splitting", "Merging" or "ScalingIn" during those steps, "CopiesMissing" while replicas are
-	// missing, "Stopped", or "Unknown" if the operator cannot determine it.
+	// "Splitting", "Merging", "ScalingIn" or "Restarting" during those steps, "CopiesMissing" while
+	// replicas are missing, "Stopped", or "Unknown" if the operator cannot determine it.
 	// +optional
 	Progress string `json:"progress,omitempty"`
 

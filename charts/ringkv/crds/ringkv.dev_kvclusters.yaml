@@ -5919,8 +5919,8 @@ spec:
                     description: |-
                       Human-readable progress: "100%" when the cluster is balanced, a lower percentage during a
                       rebalance, "Pending" before moves can start, "Finishing" while old replicas are deleted,
-                      "Splitting", "Merging" or "ScalingIn" during those steps, "CopiesMissing" while replicas are
-                      missing, "Stopped", or "Unknown" if the operator cannot determine it.
+                      "Splitting", "Merging", "ScalingIn" or "Restarting" during those steps, "CopiesMissing" while
+                      replicas are missing, "Stopped", or "Unknown" if the operator cannot determine it.
                     type: string
                   reason:
                     description: Cause of the rebalance. Empty if none is in progress.

@@ -250,11 +250,20 @@ func progress(conditions []metav1.Condition, p *coordinator.Result) string {
 		return fmt.Sprintf("%d%%", p.Progress.Percent)
 	case c.Reason == health.Moving:
 		return "Finishing"
+	case c.Reason == health.CopiesMissing && isRestarting(conditions):
+		return health.Restarting
 	case slices.Contains([]string{health.Stopped, health.CopiesMissing, health.Splitting, health.Merging, health.ScalingIn}, c.Reason):
 		return c.Reason
 	default:
 		return "Pending"
 	}
+}
+
+// isRestarting reports whether pods are being replaced, and nothing is wrong.
+func isRestarting(conditions []metav1.Condition) bool {
+	reason := meta.FindStatusCondition(conditions, v1alpha1.ConditionProgressing).Reason
+	replacesPods := reason == health.Restarting || reason == health.PodsStarting
+	return replacesPods && meta.IsStatusConditionFalse(conditions, v1alpha1.ConditionDegraded)
 }
 
 // statusWriteInterval reports whether next is worth writing over before, and returns the minimum interval since the

@@ -101,6 +101,13 @@ func TestProgressColumn(t *testing.T) {
 	cleaning.result.Progress.Cleanups = 1
 	require.Equal(t, "Finishing", column(cleaning))
 	require.Equal(t, "Pending", column(healthyCluster().blocked(coordinator.ReasonNotEnoughRoom, "full")))
+	restarting := healthyCluster().withNodeDown(2)
+	restarting.pods[2] = newTestPod("demo-2", starting)
+	require.Equal(t, "Restarting", column(restarting), "the last pod")
+	restarting.maintenance.pending = []string{"demo-0", "demo-1"}
+	require.Equal(t, "Restarting", column(restarting))
+	restarting.pods[2] = newTestPod("demo-2", crashing)
+	require.Equal(t, "CopiesMissing", column(restarting))
 	blind := healthyCluster()
 	blind.result = nil
 	require.Equal(t, "Unknown", column(blind))
