@@ -210,6 +210,8 @@ type ReplicaStatus struct {
 	Declined uint64 `json:"declined,omitempty"`
 	// Config is the configuration that this replica has applied.
 	Config Config `json:"config"`
+	// ConfigMayLag is set while the replica may know of a later configuration, above all while it replays its log after a start.
+	ConfigMayLag bool `json:"configMayLag,omitempty"`
 	// UnverifiedTail is set if the node's log tail was truncated, so that the replica may have lost acknowledged entries. It
 	// withholds its vote until it has verified the tail.
 	UnverifiedTail bool `json:"doubtful,omitempty"`

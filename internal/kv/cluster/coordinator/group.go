@@ -54,6 +54,12 @@ func (g *group) resolveLeaderAndConfig() {
 	}
 }
 
+// configMayLag reports whether a replica may be about to report a later configuration. Until then, voters that have since been replaced
+// look lost.
+func (g *group) configMayLag() bool {
+	return slices.ContainsFunc(g.reports, func(r replicaReport) bool { return r.ConfigMayLag || r.Loading })
+}
+
 // replicaOn returns the status of the partition's replica on n, or nil.
 func (g *group) replicaOn(n *node) *cluster.ReplicaStatus {
 	for _, r := range g.reports {

@@ -15,7 +15,7 @@ func (p *planner) reportLeaderless() {
 			continue
 		}
 		switch alive, total := p.votersLeft(g); {
-		case p.isRecovering(g):
+		case p.isRecovering(g), g.configMayLag():
 			waiting = append(waiting, g.partition)
 		case total > 0 && alive == 0, total == 0 && p.hasNoUsableReplica(g):
 			dataLost = append(dataLost, g.partition)

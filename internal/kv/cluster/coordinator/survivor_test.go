@@ -140,3 +140,25 @@ func TestQuorumLossWaitsByDefault(t *testing.T) {
 	})
 	require.Empty(t, w.c.Lost(), "the surviving replicas are kept")
 }
+
+func TestReplayOfAnOldConfigurationIsNoLossOfQuorum(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(100)
+	reason := func(isReplaying bool) coordinator.Reason {
+		in := w.input()
+		for _, probe := range in.Observation {
+			for i := range probe.Status.Replicas {
+				r := &probe.Status.Replicas[i]
+				r.Role, r.Progress = cluster.RoleFollower, nil
+				r.ConfigMayLag = isReplaying
+				r.Config.Voters = []cluster.Replica{r.Config.Voters[0], {ID: 8, Node: "removed"}, {ID: 9, Node: "removed too"}}
+			}
+		}
+		blocked := coordinator.Plan(in).Blocked
+		require.NotEmpty(t, blocked)
+		return blocked[0].Reason
+	}
+	require.Equal(t, coordinator.ReasonQuorumLost, reason(false))
+	require.Equal(t, coordinator.ReasonUnavailable, reason(true))
+}

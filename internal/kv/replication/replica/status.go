@@ -66,6 +66,7 @@ func (r *Replica) publish() {
 		s.FirstIndex, s.LastIndex = r.log.FirstIndex(), r.log.LastIndex()
 		s.LastTerm, _ = r.log.Term(s.LastIndex) // 0 for an empty log
 		s.Unapplied = r.unappliedEntries()
+		s.ConfigMayLag = r.config.Index > r.reported.Index || (r.applied < s.CommitIndex && r.unsupported == "")
 		s.Newest = cluster.Millis(r.time.latest.Load())
 		if r.isServing() {
 			s.Progress = r.progress()
