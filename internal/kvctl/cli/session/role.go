@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/kvctl/cli/display"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
@@ -32,10 +33,26 @@ func AskStandbyStatus(ctx context.Context, t target.Target, clusterID string) *c
 	return result
 }
 
+// slowNodeRetries lets a failover begin on a cluster so busy that no node has responded in time.
+var slowNodeRetries = retry.Schedule{Delay: 100 * time.Millisecond, Timeout: 10 * time.Second}
+
+// observeSlowNodes observes a cluster again while no node responds, and some have merely timed out.
+func observeSlowNodes(ctx context.Context, t target.Target) (o *target.Observation, err error) {
+	isUp := func(n target.Node) bool { return n.Up() }
+	hasTimedOut := func(n target.Node) bool { return errors.Is(n.Err, context.DeadlineExceeded) }
+	for range slowNodeRetries.Attempts(ctx) {
+		o, err = t.Observe(ctx)
+		if err != nil || slices.ContainsFunc(o.Nodes, isUp) || !slices.ContainsFunc(o.Nodes, hasTimedOut) {
+			break
+		}
+	}
+	return o, err
+}
+
 // ObserveRole returns the state of replication according to the manager or, failing that, the nodes. The role may be unknown.
 func ObserveRole(cmd *cobra.Command, t target.Target) (*target.Observation, *cluster.StandbyResult, error) {
 	defer display.ShowProgress(cmd.ErrOrStderr(), func() string { return "contacting " + t.String() })()
-	o, err := t.Observe(cmd.Context())
+	o, err := observeSlowNodes(cmd.Context(), t)
 	if err != nil {
 		return nil, nil, err
 	}
