@@ -16,7 +16,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/doctor"
 	"github.com/ringkv/ringkv/internal/ops/forecast"
@@ -179,9 +178,19 @@ func TestHealthSummary(t *testing.T) {
 	require.Equal(t, "This node is waiting to join a cluster.", o.Summary)
 }
 
+func TestHeadlineDoesNotCallAClusterWithoutWritesAvailable(t *testing.T) {
+	o := targettest.Observe(3, 1, 3)
+	targettest.SetDown(o, "n3")
+	targettest.ElectLeaders(o)
+	o.Nodes[0].Status.Disk = cluster.DiskStatus{Condition: cluster.DiskStalled, StalledMillis: 9000}
+	o.Nodes[1].Status.Disk = o.Nodes[0].Status.Disk
+	_, sentence := headline(o, o.Partitions(), doctor.Examine(o, "kvctl "))
+	require.Equal(t, "Node n3 is down. Some or all writes fail.", sentence)
+}
+
 func TestProblemIsNoTransition(t *testing.T) {
 	severity := func(o *target.Observation) string {
-		got, _ := headline(o, o.Partitions(), health.Healthy(doctor.Examine(o, "kvctl ")))
+		got, _ := headline(o, o.Partitions(), doctor.Examine(o, "kvctl "))
 		return got
 	}
 	o := targettest.Observe(3, 1, 3)

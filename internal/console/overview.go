@@ -137,7 +137,7 @@ func (col *collector) overview(ctx context.Context, since int64) *Overview {
 	}
 	slices.SortFunc(out.Partitions, func(a, b Partition) int { return a.From - b.From })
 	out.Findings = append([]health.Finding{}, doctor.Examine(o, col.console.commandPrefix())...)
-	out.Severity, out.Summary = headline(o, partitions, health.Healthy(out.Findings))
+	out.Severity, out.Summary = headline(o, partitions, out.Findings)
 	return out
 }
 
@@ -159,7 +159,7 @@ func (o *Overview) omitUnchanged(before []Partition) []Partition {
 }
 
 // headline describes the cluster's state in a sentence, giving priority to what clients notice. The findings decide whether it is healthy.
-func headline(o *target.Observation, partitions []target.Partition, healthy bool) (severity, sentence string) {
+func headline(o *target.Observation, partitions []target.Partition, findings []health.Finding) (severity, sentence string) {
 	down, leaderless, electing := []string{}, 0, 0
 	for i := range o.Nodes {
 		if !o.Nodes[i].Up() {
@@ -192,9 +192,12 @@ func headline(o *target.Observation, partitions []target.Partition, healthy bool
 		return "bad", downPrefix + "All partitions are unavailable."
 	case leaderless > 0:
 		return "bad", fmt.Sprintf("%s%.0f%% of partitions are unavailable.", downPrefix, 100*float64(leaderless)/float64(len(partitions)))
+	case slices.ContainsFunc(findings, func(f health.Finding) bool { return f.StopsWrites }):
+		return "bad", downPrefix + "Some or all writes fail."
 	case downPrefix != "":
 		return "bad", downPrefix + "All keys are still available."
 	}
+	healthy := health.Healthy(findings)
 	switch lacking := o.DegradedReason(""); {
 	case !healthy && lacking != "":
 		return "bad", "The cluster is available, but needs attention. " + lacking + "."

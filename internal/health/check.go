@@ -25,7 +25,8 @@ type Node struct {
 // Check returns the findings that follow from o. Each of its problems makes a KVCluster Degraded, and makes doctor fail.
 func Check(o Observation, commands Commands) []Finding {
 	findings := slices.Concat(
-		o.checkLinks(), o.checkDisks(), o.checkCPU(), o.checkLocks(), o.checkMemory(), o.checkNodeProblems(), o.checkFormat(),
+		o.checkReplaced(commands), o.checkMaxLoss(), o.checkLinks(), o.checkDisks(), o.checkCPU(), o.checkLocks(), o.checkMemory(),
+		o.checkNodeProblems(), o.checkFormat(),
 	)
 	for i, f := range findings {
 		if f.Advice == "" {
@@ -69,19 +70,19 @@ func (o Observation) checkMemory() (found []Finding) {
 		}
 	}
 	if len(full) > 0 {
-		found = append(found, Problemf(WritesRejected, "writes fail with OOM, because the memory limit is reached on %s", units.List(full, ", ")))
+		found = append(found, outagef(WritesRejected, "writes fail with OOM, because the memory limit is reached on %s", units.List(full, ", ")))
 	}
 	if len(volumeFull) > 0 {
-		found = append(found, Problemf(WritesRejected, "writes fail with DISKFULL, because the volume of %s has no space for more cold values",
+		found = append(found, outagef(WritesRejected, "writes fail with DISKFULL, because the volume of %s has no space for more cold values",
 			units.List(volumeFull, ", ")))
 	}
 	if len(keysFill) > 0 {
 		// Data has three quarters of a node's memory, and a third of that should be left for hot values and growth.
-		found = append(found, Problemf(KeysFillMemory, "writes fail with OOM, because keys and short values fill the memory of %s, and "+
+		found = append(found, outagef(KeysFillMemory, "writes fail with OOM, because keys and short values fill the memory of %s, and "+
 			"tiering cannot move those; a node needs %dMi or more", units.List(keysFill, ", "), (2*keyBytes>>26+1)<<6))
 	}
 	if len(nothingToEvict) > 0 {
-		found = append(found, Problemf(NothingToEvict, "writes fail with OOM, because keys that the eviction policies do not allow to evict "+
+		found = append(found, outagef(NothingToEvict, "writes fail with OOM, because keys that the eviction policies do not allow to evict "+
 			"fill the memory of %s", units.List(nothingToEvict, ", ")))
 	}
 	return found
@@ -92,8 +93,21 @@ func (o Observation) checkNodeProblems() (found []Finding) {
 		if n.Status == nil {
 			continue
 		}
+		var covered []string
+		for _, r := range n.Status.Replicas {
+			if r.State == cluster.ReplicaQuarantined {
+				f := Problemf(NodeProblems, "the replica of partition %d on %s is damaged: %s", r.Partition, n.Name, r.Reason)
+				f.Advice = "the replica is rebuilt automatically; check the node's disk (for details, stop the node and run kvctl wal verify " +
+					"on its volume)"
+				found, covered = append(found, f), append(covered, r.QuarantineProblem())
+			}
+		}
 		for _, problem := range n.Status.Problems {
-			found = append(found, Problemf(NodeProblems, "node %s: %s", n.Name, problem))
+			if !slices.Contains(covered, problem) {
+				f := Problemf(NodeProblems, "node %s: %s", n.Name, problem)
+				f.StopsWrites = cluster.IsDiskFull(problem)
+				found = append(found, f)
+			}
 		}
 	}
 	return found

@@ -25,7 +25,8 @@ func (o Observation) checkDisks() (found []Finding) {
 	if len(hung) > 0 {
 		f := Problemf(DisksSlow, "the disk of %s does not respond", units.List(hung, ", "))
 		blocked := o.blockedByDisks()
-		if len(blocked) > 0 {
+		f.StopsWrites = len(blocked) > 0
+		if f.StopsWrites {
 			f.Message += ", so writes fail in " + units.Plural(len(blocked), "partition") + ": " + units.List(blocked, ", ")
 		}
 		found = append(found, f)

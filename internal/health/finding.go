@@ -33,6 +33,8 @@ type Finding struct {
 	Problem bool   `json:"problem"`
 	Message string `json:"what"`
 	Advice  string `json:"advice,omitempty"` // empty if no action is needed, or if the message names it
+	// StopsWrites is set for a problem that makes writes fail in a partition although it has a leader.
+	StopsWrites bool `json:"-"`
 	// NamesKeys is set if the texts have parts of key names.
 	NamesKeys bool `json:"-"`
 }
@@ -40,6 +42,13 @@ type Finding struct {
 // Problemf returns a problem with a formatted message.
 func Problemf(reason, format string, args ...any) Finding {
 	return Finding{Reason: reason, Problem: true, Message: fmt.Sprintf(format, args...)}
+}
+
+// outagef returns a problem that stops writes.
+func outagef(reason, format string, args ...any) Finding {
+	f := Problemf(reason, format, args...)
+	f.StopsWrites = true
+	return f
 }
 
 // Notef returns a finding that is no problem, with a formatted message.

@@ -22,6 +22,7 @@ const (
 	ImageTooOld           = "ImageTooOld"
 	ImageUnusable         = "ImageUnusable"
 	KeysFillMemory        = "KeysFillMemory"
+	MaxLossExceeded       = "MaxLossExceeded"
 	NodeProblems          = "NodeProblems"
 	NodesDisconnected     = "NodesDisconnected"
 	NodesDown             = "NodesDown"
@@ -32,6 +33,7 @@ const (
 	PartitionsUnavailable = "PartitionsUnavailable"
 	PodsRefused           = "PodsRefused"
 	RecordUnreadable      = string(coordinator.ReasonRecordUnreadable)
+	Replaced              = string(cluster.BackupReplaced)
 	ReplicasColocated     = "ReplicasColocated"
 	SidecarFailing        = "SidecarFailing"
 	StorageRefused        = "StorageRefused"

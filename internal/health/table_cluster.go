@@ -8,6 +8,8 @@ import (
 // edit is the Row.Kubectl of advice that changes the spec.
 const edit = "edit OBJECT"
 
+const sendClientsToCopy = "[send clients to the copy](recover.md#a-replaced-original)"
+
 // Problems has the reasons for which a cluster is degraded or not ready. Its order is their severity: a condition has the first reason
 // that applies.
 var Problems = Table{
@@ -18,6 +20,7 @@ var Problems = Table{
 			"[set the volumes aside](restore.md#restore-under-the-same-name)"},
 	{Reason: Superseded, Permanent: true, Meaning: "A standby has taken over",
 		Advice: "[recover the lost writes](standby.md#recover-the-lost-writes)"},
+	{Reason: Replaced, Permanent: true, Meaning: "A copy has taken over", Advice: sendClientsToCopy},
 	{Reason: DataLost, Permanent: true, Meaning: "All replicas of some partitions are gone. They never start empty",
 		Advice: "reattach a volume or [restore a backup](restore.md#restore-under-the-same-name); if you do not need the data, " +
 			"[start over](delete.md#start-over-with-the-same-name)"},
@@ -45,6 +48,8 @@ var Problems = Table{
 		Meaning: "Running nodes [cannot reach each other](../use/guarantees.md#a-link-between-two-nodes-breaks). Restarts and drains wait",
 		Advice:  "check the network and its policies for port 7000, or delete one of the two pods",
 		Local:   "check the network and any firewall between the peer ports of those nodes"},
+	{Reason: MaxLossExceeded, Meaning: "The standby is more than [`maxLoss`](standby.md#limit-the-loss) behind, so writes are refused",
+		Advice: "[check the standby](standby.md#check-the-standby); remove `maxLoss` only if it has not been promoted"},
 	{Reason: KeysLocked,
 		Meaning: "Transactions [keep their locks](../use/guarantees.md#a-replica-set-is-lost) until another partition is back",
 		Advice:  "bring back the nodes of that partition, or recover it"},
@@ -117,8 +122,7 @@ var Notices = Table{
 		Meaning: "The cluster may be a [copy or a drill](recover.md#copies-moves-and-drills)"},
 	{Condition: "HoldsBack", Reason: string(cluster.BackupCopy), Meaning: "The volumes were copied or moved",
 		Advice: "[declare a drill](recover.md#run-a-drill); or, if this cluster has moved or replaces the original: `PROGRAM takeover`"},
-	{Condition: "HoldsBack", Reason: string(cluster.BackupReplaced), Meaning: "A copy has taken over",
-		Advice: "[send clients to the copy](recover.md#a-replaced-original)"},
+	{Condition: "HoldsBack", Reason: Replaced, Meaning: "A copy has taken over", Advice: sendClientsToCopy},
 	{Condition: "UpgradePending", Reason: FormatHeld, Meaning: "The [log format is held](versions.md#hold-the-log-format) after an upgrade",
 		Advice: "when you no longer need to roll back, unset `spec.holdFormat`: `PROGRAM upgrade finalize`",
 		Local:  "when you no longer need to roll back: `PROGRAM upgrade finalize`"},

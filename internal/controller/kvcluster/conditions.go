@@ -80,6 +80,8 @@ func (in conditionInput) available() condition.Value {
 		return condition.False(health.Starting, "%s", in.startingMessage())
 	case in.locked:
 		return condition.False(health.Starting, "clients cannot log in yet: the nodes have not received the user list")
+	case p.Health.AllAvailable() && in.hungQuorum() != nil:
+		return condition.False(health.DisksSlow, "%s", in.hungQuorum().Message)
 	case p.Health.AllAvailable() || in.electing:
 		return in.routing.available()
 	case in.maintenance.starting:

@@ -37,6 +37,16 @@ func (s *scope) checkNodes() []health.Finding {
 	})
 }
 
+// hungQuorum returns the finding that a partition has a leader, but no quorum whose disks respond, or nil.
+func (in conditionInput) hungQuorum() *health.Finding {
+	for i, f := range in.nodeFindings {
+		if f.Reason == health.DisksSlow && f.StopsWrites {
+			return &in.nodeFindings[i]
+		}
+	}
+	return nil
+}
+
 // notice returns a True condition for the finding with the given reason, or nil if there is none.
 func notice(findings []health.Finding, reason string) *condition.Value {
 	for _, f := range findings {

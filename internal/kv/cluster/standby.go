@@ -128,6 +128,8 @@ type StandbyStatus struct {
 	Transport string `json:"transport,omitempty"`
 	// MaxLossSeconds is Settings.MaxLossSeconds of the primary, if that is being enforced.
 	MaxLossSeconds int `json:"maxLossSeconds,omitempty"`
+	// MaxLossExceeded is set on a primary that refuses writes because of MaxLossSeconds, for the Reason given.
+	MaxLossExceeded bool `json:"maxLossExceeded,omitempty"`
 	// RetainedBytes is the log that the primary keeps only for the standby or the archive, and RetentionBytes how much it can keep. They
 	// describe the node that leads partition 0.
 	RetainedBytes  int64 `json:"retainedBytes,omitempty"`

@@ -2,13 +2,18 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // DiskFullPrefix begins the NodeStatus.Problems entry of a node that refuses writes because its volume is almost full.
 const DiskFullPrefix = "the volume is almost full"
+
+// IsDiskFull reports whether an entry of NodeStatus.Problems is the one with DiskFullPrefix.
+func IsDiskFull(problem string) bool { return strings.HasPrefix(problem, DiskFullPrefix) }
 
 // NodeStatus is a node's report about itself. It is never cached.
 type NodeStatus struct {
@@ -222,6 +227,11 @@ type ReplicaStatus struct {
 	// Progress is the leader's view of all replicas. It is reported only by a leader that has heard from a quorum
 	// within an election timeout; a status without it proves nothing about the group.
 	Progress []Progress `json:"progress,omitempty"`
+}
+
+// QuarantineProblem returns the entry of NodeStatus.Problems for a quarantined replica.
+func (s *ReplicaStatus) QuarantineProblem() string {
+	return fmt.Sprintf("the replica of partition %d is quarantined: %s", s.Partition, s.Reason)
 }
 
 // IsCatchingUp reports whether the replica could not serve yet, even if its log is complete.

@@ -67,7 +67,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 		s.Replicas = append(s.Replicas, rs)
 		switch {
 		case rs.State == cluster.ReplicaQuarantined:
-			s.Problems = append(s.Problems, fmt.Sprintf("the replica of partition %d is quarantined: %s", rs.Partition, rs.Reason))
+			s.Problems = append(s.Problems, rs.QuarantineProblem())
 		case rs.Unsupported != "":
 			outdated = append(outdated, rs)
 		case rs.UnverifiedTail && rs.Leader == 0:

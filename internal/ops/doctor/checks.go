@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -189,19 +188,6 @@ func (ch *checker) checkReplication() {
 	}
 }
 
-// checkCorruption reports quarantined replicas.
-func (ch *checker) checkCorruption() {
-	for _, p := range ch.partitions {
-		for _, c := range p.Replicas {
-			if c.QuarantineReason != "" {
-				ch.problem("the replica is rebuilt automatically; check the node's disk (for details, stop the node and run kvctl wal verify on "+
-					"its volume)",
-					"the replica of partition %d on %s is damaged: %s", p.ID, c.Node, c.QuarantineReason)
-			}
-		}
-	}
-}
-
 // Thresholds for the free fraction of a node's disk and memory.
 const (
 	criticalDiskFraction = 0.10
@@ -235,7 +221,7 @@ func (ch *checker) checkCapacity() {
 		}
 		free := fmt.Sprintf("%s of %s free", units.Bytes(s.DiskFree), units.Bytes(s.DiskTotal))
 		data := fmt.Sprintf("%s of data, and has snapshot space for %s", units.Bytes(s.DiskData), units.Bytes(s.DiskDataLimit))
-		diskFull := slices.ContainsFunc(s.Problems, func(p string) bool { return strings.HasPrefix(p, cluster.DiskFullPrefix) })
+		diskFull := slices.ContainsFunc(s.Problems, cluster.IsDiskFull)
 		// A node that cannot spill fills its memory too, but what it needs is disk space.
 		cannotSpill := s.HasTiering() && s.Tier.Full
 		switch {

@@ -29,9 +29,9 @@ func Examine(o *target.Observation, program string) []health.Finding {
 	aboutOperator := len(ch.findings)
 	for _, check := range []func(){
 		ch.checkCoordinator, ch.checkNodes, ch.checkNodeReports, ch.checkBlockedDrains, ch.checkLeaders, ch.checkReplication,
-		ch.checkCorruption, ch.checkCapacity, ch.checkClusterMaps, ch.checkRestarts, ch.checkLag, ch.checkZones, ch.checkReplicationFactor,
+		ch.checkCapacity, ch.checkClusterMaps, ch.checkRestarts, ch.checkLag, ch.checkZones, ch.checkReplicationFactor,
 		ch.checkVersions, ch.checkAccess, ch.checkCertificates, ch.checkBackups, ch.checkTime, ch.checkStandby, ch.checkOrigin,
-		ch.checkMachines, ch.checkTraffic, ch.checkMerges, ch.checkStandbyBalance,
+		ch.checkMachines, ch.checkTraffic, ch.checkMerges, ch.checkStandbyBalance, ch.checkConditionalWrites,
 	} {
 		check()
 	}

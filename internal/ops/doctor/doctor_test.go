@@ -83,6 +83,18 @@ func TestExamineFindings(t *testing.T) {
 			},
 			want: []string{"may cost the quorum: n2 and n3; n2 reports: dial tcp n3:7000: i/o timeout"},
 		},
+		"the bucket ignores conditions": {
+			inject: onAllNodes(func(s *cluster.NodeStatus) {
+				s.Standby = &cluster.StandbyStatus{Role: cluster.Standby, Timeline: 1, LacksConditionalWrites: true}
+			}),
+			healthy: true, want: []string{"two standbys could be promoted at the same moment"},
+		},
+		"a copy has taken over": {
+			inject: onAllNodes(func(s *cluster.NodeStatus) {
+				s.Origin = &cluster.OriginStatus{Hold: &cluster.BackupProblem{Reason: cluster.BackupReplaced, Message: "by a copy"}}
+			}),
+			want: []string{"Replaced: by a copy"},
+		},
 		"election in progress": {
 			inject: func(o *target.Observation) {
 				for _, n := range o.Nodes {
@@ -103,9 +115,10 @@ func TestExamineFindings(t *testing.T) {
 				r := targettest.Replica(o, "n1", 5)
 				r.State, r.Reason, r.Role, r.Progress = cluster.ReplicaQuarantined, "segment 4 offset 96: checksum", "", nil
 				targettest.ElectLeaders(o)
+				o.Nodes[0].Status.Problems = []string{r.QuarantineProblem()}
 			},
-			want: []string{"fewer than 3 healthy replicas for partition 5",
-				"the replica of partition 5 on n1 is damaged: segment 4 offset 96: checksum"},
+			want: []string{"the replica of partition 5 on n1 is damaged: segment 4 offset 96: checksum",
+				"fewer than 3 healthy replicas for partition 5"},
 		},
 		"a disk is almost full": {
 			inject: func(o *target.Observation) { s := o.Nodes[1].Status; s.DiskFree, s.DiskData = 5<<30, 2<<30 },

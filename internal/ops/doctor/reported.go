@@ -45,5 +45,10 @@ func (ch *checker) checkNodeReports() {
 		}
 	}
 	o.BrokenLinks = cluster.BrokenLinks(settled)
-	ch.findings = append(ch.findings, health.Check(o, ch.commands)...)
+	for _, f := range health.Check(o, ch.commands) {
+		if health.IsPermanent(f.Reason) {
+			f.Message = f.Line() // so that the user can look the reason up
+		}
+		ch.findings = append(ch.findings, f)
+	}
 }

@@ -22,6 +22,15 @@ func (ch *checker) checkStandby() {
 	}
 }
 
+// checkConditionalWrites reports a bucket that cannot decide between two promotions.
+func (ch *checker) checkConditionalWrites() {
+	s := ch.o.Standby()
+	if s != nil && s.LacksConditionalWrites {
+		ch.note("use a store that honors If-None-Match, or delete a standby before you create its replacement",
+			"the primary's backup location ignores conditional writes, so two standbys could be promoted at the same moment")
+	}
+}
+
 // checkStandbyBalance reports a standby whose nodes cannot share the primary's partitions evenly.
 func (ch *checker) checkStandbyBalance() {
 	if s := ch.o.Standby(); s == nil || s.Writable || !ch.o.Settled {

@@ -376,6 +376,7 @@ func TestMaxLossStopsPrimaryBeforeFailover(t *testing.T) {
 	west.awaitReason(cluster.StandbyNotConfigured)
 	west.act(cluster.ActionFailover, 2)
 	require.Contains(t, east.do("SET", "k", "late"), "-NOREPLICAS")
+	east.awaitStatus("the refusal", func(s *cluster.StandbyStatus) bool { return s.MaxLossExceeded })
 	a, b := nodetest.KeyOf(0, 2), nodetest.KeyOf(1, 2)
 	require.Contains(t, east.do("MSET", a, "late", b, "late"), "-NOREPLICAS")
 	require.Contains(t, east.do("EVAL", "redis.call('set', KEYS[1], 1) redis.call('set', KEYS[2], 1)", "2", a, b), "-NOREPLICAS")

@@ -161,6 +161,7 @@ func (s *session) describePrimary(v *shared, status *cluster.StandbyStatus) *pro
 			"or bucket between the clusters", r.Standby, status.MaxLossSeconds)
 	}
 	if p != nil && hasNoLease {
+		status.MaxLossExceeded = true
 		return p.followedBy("Meanwhile, writes are refused; remove maxLoss only if the standby has not been promoted")
 	}
 	return p
