@@ -1,7 +1,9 @@
 package leader
 
 import (
+	"math"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -63,4 +65,36 @@ func TestEpochGetsNoLockBehindAChangeOfLayout(t *testing.T) {
 	h.Ack()
 	require.Equal(t, "*1\r\n+OK\r\n", string(commit.Call.Out.Buf))
 	require.Equal(t, "-"+command.ErrLocked+"\r\n", string(lock.Call.Out.Buf))
+}
+
+// A coordinator that is told that the step has had no effect runs the transaction again.
+func TestResentStepGetsItsFirstReplyDuringAPause(t *testing.T) {
+	for _, name := range []string{"ringkv.finish", "ringkv.decide"} {
+		t.Run(name, func(t *testing.T) {
+			h := replicatest.New(t, Hooks)
+			for _, id := range []string{"lock one", "lock two"} { // the second keeps the pause from freezing the state
+				lock := twophase.NewLockSet([]byte(id), 0, "").Lock(0, [][]byte{[]byte(id)}, twophase.NewCheck(0), true)
+				req := h.Request("GET", "k") // for its deadline
+				req.Call = command.NewCall(lock.Spec, lock.Args, 2)
+				h.SubmitRequest(req)
+				h.Ack()
+			}
+			send := func(sent replica.Forwarding) string {
+				req := h.Request(name, "lock one", "", string(command.EncodeProgram(nil, nil)), "lock one")
+				req.Forwarding = &sent
+				h.SubmitRequest(req)
+				h.Ack()
+				h.RequireOutcome(replica.Done, req)
+				return string(req.Call.Out.Buf)
+			}
+			first := h.Leader.Term()
+			require.Equal(t, "*0\r\n", send(replica.Forwarding{ID: 1, Term: first}))
+
+			h.Depose()
+			h.Clock.Advance(time.Second)
+			h.Lead()
+			h.Replica.PauseAtPosition("backup", math.MaxInt64, func(*replica.Frozen, error) {})
+			require.Equal(t, "*0\r\n", send(replica.Forwarding{ID: 1, Term: h.Leader.Term(), LostTerm: first}))
+		})
+	}
 }

@@ -161,7 +161,14 @@ func (r *Replica) drainTxns() {
 	if r.pause.reshape != nil && (frozen || r.pause.reshape.canPropose(r)) {
 		return
 	}
-	if ends := r.hooks.Locks.Drain(frozen); len(ends) > 0 {
+	// A step that an earlier leader has executed must get that reply. Any other would make its transaction run again.
+	resent := (&Leader{r}).TakeQueued(func(req *Request) bool { return isTxnStep(req) && req.MayHaveExecuted() })
+	resent = r.hooks.Retries.Deduplicate(resent)
+	if len(resent) > 0 {
+		r.queue.putBack(resent)
+	}
+	ends := r.hooks.Locks.Drain(frozen)
+	if len(ends) > 0 {
 		r.proposeOrReturn(ends)
 	}
 }

@@ -206,7 +206,11 @@ func (r *Replica) returnMisrouted(req *Request) {
 		return
 	}
 	req.Call.Out.Reset()
-	req.Call.Out.Error(command.ErrTxnsPaused) // the transaction's coordinator starts over
+	if req.MayHaveExecuted() && !req.Forwarding.IsCleared() {
+		req.Call.Out.Error(command.UnknownResult + " the partition has split: the command may or may not have been executed")
+	} else {
+		req.Call.Out.Error(command.ErrTxnsPaused) // the transaction's coordinator starts over
+	}
 	r.host.Finish(req, Done)
 }
 
