@@ -232,6 +232,7 @@ func (n *Node) HasPeers() bool {
 func (n *Node) replica(p uint32) *replica.Replica { return n.replicas.Get(p) }
 
 func (n *Node) run() {
+	n.cpuWait.Start(n.rt)
 	if n.opts.Driver != nil {
 		n.startDriven()
 		return
@@ -241,7 +242,6 @@ func (n *Node) run() {
 		shards.Go(s.run)
 	}
 	n.rt.Background(n.housekeepingLoop)
-	n.rt.Background(func() { n.cpuWait.Run(n.rt.Stopping()) })
 	go func() {
 		shards.Wait()
 		close(n.stopped)

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/node/service"
 )
 
 const (
@@ -22,20 +24,23 @@ type WaitMeter struct {
 	delays [waitSamples]time.Duration // guarded by mu
 }
 
-// Run measures until stop is closed.
-func (m *WaitMeter) Run(stop <-chan struct{}) {
-	for n := 0; ; n = (n + 1) % waitSamples {
-		interval := minInterval + time.Duration(n)*intervalStep%period
-		due := time.Now().Add(interval)
-		select {
-		case <-stop:
+// Start measures until the node stops.
+func (m *WaitMeter) Start(rt *service.Runtime) { m.measure(rt, 0) }
+
+// measure takes sample n, and then the next.
+func (m *WaitMeter) measure(rt *service.Runtime, n int) {
+	interval := minInterval + time.Duration(n)*intervalStep%period
+	due := rt.Clock.Monotonic() + interval.Nanoseconds()
+	rt.AfterFunc(interval, func() {
+		if rt.IsStopping() {
 			return
-		case <-time.After(interval):
 		}
+		delay := time.Duration(rt.Clock.Monotonic() - due)
 		m.mu.Lock()
-		m.delays[n] = time.Since(due)
+		m.delays[n] = max(delay, 0)
 		m.mu.Unlock()
-	}
+		m.measure(rt, (n+1)%waitSamples)
+	})
 }
 
 // Wait returns the median delay, which a single pause does not affect.
