@@ -23,7 +23,7 @@ var diskMutants = []mutant{
 	{
 		name: "wait for a hung disk in housekeeping", breaks: "a node with a hung disk keeps serving its clients",
 		file: "internal/kv/node/service/disk_job.go", in: "func (j *DiskJob) Run(",
-		old: "time.After(timeout)", new: "time.After(timeout + time.Hour)",
+		old: "}, timeout)", new: "}, timeout+time.Hour)",
 		killers: []killer{{nodeTests, "TestClusterServesWhileTheLeadersVolumeHangs"}},
 	},
 }

@@ -402,6 +402,14 @@ func (p *process) Background(fn func()) {
 	p.w.after(d*time.Duration(max(1, p.m.diskSlowdown)), p, func() { p.startTask(fn) })
 }
 
+// Start implements node.Driver.
+func (p *process) Start(fn func()) { p.startTask(fn) }
+
+// Block implements node.Driver. The process pauses after its event.
+func (p *process) Block(d time.Duration) {
+	p.pausedUntil = max(p.pausedUntil, p.w.now) + int64(p.toSimDuration(d))
+}
+
 // OnKill serves service.Runtime.OnKill.
 func (p *process) OnKill(fn func()) (cancel func()) {
 	if p.onKill == nil {

@@ -94,6 +94,9 @@ func (s *shard) Lost(id cluster.NodeID) bool {
 	return m != nil && m.State == cluster.MemberLost
 }
 
+// NextRequestID implements replica.Host.
+func (s *shard) NextRequestID() uint64 { return s.node.mux.NextID() }
+
 // Disk implements replica.Host.
 func (s *shard) Disk(id cluster.NodeID) cluster.DiskCondition { return s.node.disks.Condition(id) }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,6 +21,8 @@ import (
 type hangingFS struct {
 	vfs.FS
 	reads, others sync.RWMutex
+	// freeReads is the number of reads that still pass without the lock.
+	freeReads atomic.Int64
 }
 
 // hang holds the locks until the returned function is called or the test ends.
@@ -68,7 +71,9 @@ type hangingFile struct {
 }
 
 func (f hangingFile) ReadAt(p []byte, offset int64) (int, error) {
-	pass(&f.fs.reads)
+	if f.fs.freeReads.Add(-1) < 0 {
+		pass(&f.fs.reads)
+	}
 	return f.File.ReadAt(p, offset)
 }
 

@@ -106,10 +106,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	n.services = []service.Service{
 		n.time,
 		n.disks,
-		service.Periodic(func(int64) {
-			n.admission.ledger.SetDiskStalled(n.disks.IsStalled())
-			n.router.SetDiskStalled(n.disks.IsStalled())
-		}),
+		service.Periodic(func(int64) { n.admission.ledger.SetDiskStalled(n.disks.IsStalled()) }),
 		service.Periodic(n.availability.sample),
 		n.keyStats,
 		n.cpuLoad,

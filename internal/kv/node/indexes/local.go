@@ -59,6 +59,7 @@ type indexedStore struct {
 type localIndex struct {
 	*index.Index
 	definition *schema.Definition
+	source     *state.Store
 	wantedAt   atomic.Int64 // monotonic
 	build      buildState
 	work       workState
@@ -119,7 +120,7 @@ func (l *localIndexes) want(partition uint32, st *state.Store, d *schema.Definit
 }
 
 func (l *localIndexes) newIndex(partition uint32, st *state.Store, d *schema.Definition) *localIndex {
-	x := &localIndex{definition: d}
+	x := &localIndex{definition: d, source: st}
 	x.Index = index.New(index.Config{
 		Definition: d, Source: st, OnWork: func() { l.workers.wake(x) }, Inherited: l.inheritances.take(partition, d),
 		OnSplit: func(child uint32, h *index.Inheritance) {

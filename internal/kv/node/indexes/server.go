@@ -158,10 +158,12 @@ func (s *server) runWhenBuilt(t *task, q *request, job *execute.Job, to *target)
 	for wait := time.Millisecond / 4; ; wait = min(2*wait, maxPoll) {
 		part, err := s.run(t, q, job, to)
 		switch {
-		case errors.Is(err, index.ErrClosed):
+		case errors.Is(err, index.ErrClosed), errors.Is(err, store.ErrStalled):
 			return nil, errRetry
 		case !errors.Is(err, index.ErrNotBuilt):
 			return part, err
+		case x.source.GivesUp(): // the build may be waiting for the disk
+			return nil, errRetry
 		}
 		if err = x.failure(rt.Name); err == nil {
 			err = s.config.sleep(wait)

@@ -58,7 +58,7 @@ func (r *Router) forward(leads *cluster.Leadership, req *replica.Request) {
 		TimeoutMs: uint32(min(left.Milliseconds(), math.MaxUint32)), Args: args, LayoutChanges: uint32(req.Call.Layout.Changes),
 		ReplyLimit: uint32(req.Call.ForwardLimit()),
 	}
-	if req.IsWrite() && req.Wait == nil && !isPriority(req) {
+	if req.TakesRequestID() {
 		r.setTargetTerm(leads.Term, req, &request)
 	}
 	if req.Wait != nil && req.Wait.Lost {

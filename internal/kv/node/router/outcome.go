@@ -37,6 +37,11 @@ func (r *Router) OnReplicaOutcome(req *replica.Request, o replica.Outcome) {
 		r.services.PubSub.AfterDelivery(req.Deadline, func() { r.handleOutcome(req, o) })
 		return
 	}
+	if o == replica.Unknown && req.Peer == "" && req.Forwarding != nil {
+		req.Call.Out.Reset()
+		r.forwardLost(req) // the next leader knows its request ID
+		return
+	}
 	r.handleOutcome(req, o)
 }
 

@@ -127,7 +127,6 @@ type Router struct {
 	writeOrder writeOrder
 	rejections rejections
 	rerouted   rerouted
-	coldReads  coldReads
 	outage     outage
 	// onWrongLayout is retryWrongLayout as a function value, so that it is allocated only once.
 	onWrongLayout func(*command.Call) bool

@@ -293,15 +293,20 @@ func (r *Router) send(req *replica.Request, from retrySource) {
 	case isOrdered && len(r.admit(v, []*replica.Request{req}, leader, from)) == 0:
 		// Queued behind earlier writes.
 	case leader == r.rt.ID:
-		req.LastNode = leader
-		if req.Forwarding != nil {
-			r.retargetLocally(leads.Term, req)
-		}
-		r.Execute(req)
+		r.executeOwn(leads.Term, req)
 	default:
 		req.LastNode = leader
 		r.forward(leads, req)
 	}
+}
+
+// executeOwn is Execute for a call that this node routes, and whose partition it leads in term.
+func (r *Router) executeOwn(term uint64, req *replica.Request) {
+	req.LastNode = r.rt.ID
+	if req.Forwarding != nil {
+		r.retargetLocally(term, req)
+	}
+	r.Execute(req)
 }
 
 // Execute passes a call to the local replica, which rejects it unless it is the leader.
@@ -401,9 +406,10 @@ func (r *Router) sendUnordered(req *replica.Request) {
 	switch leader := leads.Leader.Node; {
 	case leader == "":
 		r.retryOrFail(v, req)
+	case req.Forwarding != nil && req.Forwarding.LostTerm >= leads.Term:
+		r.waitForSuccessor(v, req)
 	case leader == r.rt.ID:
-		req.LastNode = leader
-		r.Execute(req)
+		r.executeOwn(leads.Term, req)
 	case req.Call.Cluster && !req.Waited && !req.Wait.Waited && !req.Wait.Lost:
 		r.redirect(v, leads, req)
 	default:

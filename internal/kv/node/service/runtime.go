@@ -22,6 +22,10 @@ type Scheduler interface {
 	Background(fn func())
 	// Sleep suspends the caller until d has passed on the monotonic clock.
 	Sleep(d time.Duration)
+	// Start is like Background, but runs fn at once, until it blocks.
+	Start(fn func())
+	// Block keeps the node from running for d, as a caller would that waits while it holds a lock.
+	Block(d time.Duration)
 }
 
 // Runtime is a node's identity, clock and lifetime. The fields do not change once the node runs, and the methods are safe
@@ -96,14 +100,7 @@ func (r *Runtime) OnKill(fn func()) (cancel func()) {
 func (r *Runtime) Stopping() <-chan struct{} { return r.stopping }
 
 // IsStopping reports whether the node has begun to stop.
-func (r *Runtime) IsStopping() bool {
-	select {
-	case <-r.stopping:
-		return true
-	default:
-		return false
-	}
-}
+func (r *Runtime) IsStopping() bool { return isClosed(r.stopping) }
 
 // Context returns a context that is canceled when the node begins to stop.
 func (r *Runtime) Context() (context.Context, context.CancelFunc) {

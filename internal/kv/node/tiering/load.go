@@ -48,7 +48,11 @@ func (s *Service) Load(st *store.Store, isCold bool, fill func() error) error {
 }
 
 func (s *Service) spillOthers() (more bool) {
-	s.mu.Lock()
+	if !s.config.Runtime.IsSimulated() {
+		s.mu.Lock()
+	} else if !s.mu.TryLock() { // a step waits for a hung disk, and waiting here would stop the whole simulation
+		return false
+	}
 	defer s.mu.Unlock()
 	return !s.closed && s.config.Enabled && s.spiller.step()
 }

@@ -126,6 +126,7 @@ func Open(c Config) (*Service, error) {
 	s.metrics.readSeconds = newReadSeconds()
 	s.spiller.Service, s.cleaner.Service, s.recaller.Service, s.hinter.Service = s, s, s, s
 	s.volume.MayRecall, s.volume.MaySpill, s.volume.MayDetach = s.mayRecall, s.maySpill, s.mayDetach
+	s.volume.Awaiter = c.Runtime
 	s.volume.MinBytes = cmp.Or(c.MinBytes, s.volume.MinBytes)
 	s.volume.ObserveFetch = func(d time.Duration) { s.metrics.readSeconds.Observe(d.Seconds()) }
 	if c.Enabled {
@@ -276,6 +277,9 @@ func (s *Service) MayApply(r *replica.Replica) bool {
 	s.config.WakeLater(r)
 	return false
 }
+
+// IsInUse implements replica.Tiering.
+func (s *Service) IsInUse() bool { return s.files.Bytes() > 0 || s.config.Ledger.NeedsSpill() }
 
 // CountPause implements replica.Tiering.
 func (s *Service) CountPause(d time.Duration) { s.metrics.paused.Add(int64(d)) }

@@ -19,6 +19,7 @@ var payloads = sync.Pool{New: func() any { return new([]byte) }}
 
 // propose encodes calls as the next batch and replicates it.
 func (r *Replica) propose(calls []*Request) error {
+	r.identifyOwnWrites(calls)
 	ids, err := r.proposals.encodeRequestIDs(calls)
 	if err != nil {
 		return err

@@ -38,6 +38,7 @@ func (r *Replica) Tick() {
 		h.Tick(now)
 	}
 	r.expireCalls(now)
+	r.returnStalledProposals()
 	if r.leading {
 		r.lease.renew(now) // a single voter gets no heartbeat responses
 		if r.ticks-r.reads.requestedAt >= readIndexRetryTicks {

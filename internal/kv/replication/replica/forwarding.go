@@ -2,6 +2,8 @@ package replica
 
 import (
 	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // Forwarding is the retry state of a forwarded write; see package dedup.
@@ -21,6 +23,13 @@ type Forwarding struct {
 	ClearedTerm uint64
 
 	since, sinceWall int64 // time of the first attempt, in nanoseconds on the sender's clocks
+}
+
+// TakesRequestID reports whether the request is a write that is resent with a Forwarding if its leader does not reply. A blocking command
+// has an ID of its own. Priority commands can be repeated or resolved without one, but the reply of a transaction's finish would be lost.
+func (r *Request) TakesRequestID() bool {
+	spec := r.Call.Spec
+	return r.IsWrite() && r.Wait == nil && (spec.Flags&command.Priority == 0 || spec.Step == command.StepFinish)
 }
 
 // MarkForwarded records that the write is being sent to the leader of term with the given request ID.

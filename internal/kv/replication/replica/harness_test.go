@@ -280,6 +280,9 @@ func (hs *harness) LongPolls() LongPolls { return nil }
 // Disk implements Host.
 func (hs *harness) Disk(node cluster.NodeID) cluster.DiskCondition { return hs.disks[node] }
 
+// NextRequestID implements Host.
+func (hs *harness) NextRequestID() uint64 { return 0 }
+
 func (hs *harness) Proposed()                {}
 func (hs *harness) StartChild(*Child)        {}
 func (hs *harness) SnapshotStored(*Replica)  { hs.snapshotsStored++ }

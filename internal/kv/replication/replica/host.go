@@ -86,8 +86,10 @@ type Host interface {
 	SnapshotStored(r *Replica)
 	// Lost reports whether a node's volume is known to be permanently lost.
 	Lost(node cluster.NodeID) bool
-	// Disk returns the condition of a node's disk, as far as it is known.
+	// Disk returns the condition of a node's disk, as far as it is known. Any goroutine may call it.
 	Disk(node cluster.NodeID) cluster.DiskCondition
+	// NextRequestID returns a new Forwarding.ID.
+	NextRequestID() uint64
 	// Format returns the latest batch format that all nodes support, or 0 if that is not known.
 	Format() int
 }

@@ -93,7 +93,6 @@ func (r *Replica) stopLeading() {
 	r.endPause(cluster.ErrNotLeader)
 	r.reads.requeueParked(&r.queue)
 	r.reads.fail(r)
-	r.returnColdReads()
 	r.hooks.notify(SteppedDown)
 }
 
@@ -123,6 +122,11 @@ func (r *Replica) failSupersededProposals(term uint64) {
 // snapshot does not show whether they committed. Proposals of later terms follow the snapshot and stay pending.
 func (r *Replica) abandonProposalsInSnapshot(term uint64) {
 	r.abandonMessages()
+	r.abandonProposals(term)
+}
+
+// abandonProposals finishes with Unknown the proposals of all terms up to the given one.
+func (r *Replica) abandonProposals(term uint64) {
 	for _, seq := range slices.Sorted(maps.Keys(r.proposals.pending)) {
 		if p := r.proposals.pending[seq]; p.term <= term {
 			delete(r.proposals.pending, seq)

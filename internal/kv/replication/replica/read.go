@@ -29,8 +29,6 @@ type reads struct {
 	// parked holds the reads that found a key locked by a transaction, reserved, or expiring while a write was in flight.
 	// They are retried when that may have changed.
 	parked []*Request
-	// fetching holds the reads that wait for cold values.
-	fetching []coldRead
 	// sent is the highest of raft's own ReadIndex sequence numbers sent in a heartbeat in this term.
 	sent uint64
 	// inFlightSince is read by any goroutine; see command.Call.InFlightSince.

@@ -48,7 +48,7 @@ type Request struct {
 	PollUntil int64
 	// Wait is set for a blocking command.
 	Wait *Wait
-	// Forwarding is set for a write that was forwarded from or to another node.
+	// Forwarding is set for a write that was forwarded from or to another node, or may have to be; see identifyOwnWrites.
 	Forwarding *Forwarding
 	// Published is set if a script in the call published messages. The host receives them before Finish.
 	Published bool

@@ -63,6 +63,7 @@ func (rr *recoveringReplica) Proposed()                  {}
 func (rr *recoveringReplica) StartChild(*Child)          {}
 func (rr *recoveringReplica) SnapshotStored(*Replica)    {}
 func (rr *recoveringReplica) Lost(n cluster.NodeID) bool { return rr.lost[n] }
+func (rr *recoveringReplica) NextRequestID() uint64      { return 0 }
 func (rr *recoveringReplica) Format() int                { return formats.Latest }
 
 // Disk implements Host.

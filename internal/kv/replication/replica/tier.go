@@ -27,6 +27,8 @@ type Tiering interface {
 	CheckSpace() error
 	// MayApply reports whether the node has memory for more entries. If not, the replica is woken later.
 	MayApply(r *Replica) bool
+	// IsInUse reports whether the node has spilled values or needs to, so that an entry may have to wait for the disk.
+	IsInUse() bool
 	// CountPause records that a replica has waited for the values of an entry.
 	CountPause(time.Duration)
 }
@@ -104,18 +106,11 @@ func (r *Replica) fetchForRead(req *Request) {
 		return
 	}
 	l := req.Call.Loads
-	r.reads.fetching = append(r.reads.fetching, coldRead{req, l})
 	l.Schedule(r.host.Background, func() {
 		l.Reserve()
-		_ = l.Fetch() // the store records the error
+		_ = l.TryFetch() // the store records a failure, and a replica that gives up rejects reads
 		l.HandOver()
 		r.host.Post(r, func() {
-			i := slices.Index(r.reads.fetching, coldRead{req, l})
-			if i < 0 {
-				l.Release()
-				return
-			}
-			r.reads.fetching = slices.Delete(r.reads.fetching, i, i+1)
 			if !r.Submit(req) {
 				r.host.Finish(req, NotExecuted)
 			}
@@ -123,20 +118,35 @@ func (r *Replica) fetchForRead(req *Request) {
 	})
 }
 
-// coldRead is a read whose values are being fetched.
-type coldRead struct {
-	req   *Request
-	loads *store.Loads
+// hasLeftHungDisk reports whether the disk is stalled, and another replica leads or is about to. A leader that cannot resign keeps its
+// calls, because they would only come back. It is safe to call from any goroutine.
+func (r *Replica) hasLeftHungDisk() bool {
+	_, leading := r.Leadership()
+	return !leading && r.host.Disk(r.node) == cluster.DiskStalled
 }
 
-// returnColdReads rejects the reads that wait for the disk, which may be why the replica has stopped leading. A fetch cannot be canceled,
-// so it keeps its values, and releases them when it ends.
-func (r *Replica) returnColdReads() {
-	fetching := r.reads.fetching
-	r.reads.fetching = nil
-	for _, c := range fetching {
-		c.req.Call.Loads = nil
-		r.host.Finish(c.req, NotExecuted)
+// identifyOwnWrites gives request IDs to the writes of this node's clients, as if they had been forwarded. If the disk hangs before the
+// replica has applied them, the next leader can then tell their replies. Without tiering, applying needs no disk.
+func (r *Replica) identifyOwnWrites(calls []*Request) {
+	if r.tier.Tiering == nil || !r.tier.IsInUse() {
+		return
+	}
+	var sent Forwarding
+	sent.markSent(r.raftTerm, 0, false, r.clock)
+	all := make([]Forwarding, len(calls))
+	for i, req := range calls {
+		if req.Peer == "" && req.TakesRequestID() && !req.MayHaveExecuted() {
+			sent.ID = r.host.NextRequestID()
+			all[i] = sent
+			req.Forwarding = &all[i]
+		}
+	}
+}
+
+// returnStalledProposals gives up the writes that a former leader cannot apply because its disk hangs. The host resends them.
+func (r *Replica) returnStalledProposals() {
+	if r.HasUnresolvedProposals() && r.hasLeftHungDisk() && r.waitsForTier() {
+		r.abandonProposals(r.raftTerm)
 	}
 }
 
@@ -152,6 +162,7 @@ func (r *Replica) hasLostValue() bool {
 // adopt makes a loaded store the replica's state.
 func (r *Replica) adopt(st *store.Store) {
 	st.Tiering.SetRelief(nil)
+	st.Tiering.GiveUpWhen(r.hasLeftHungDisk)
 	st.UseSpool(r.files.staged)
 	st.Slots.Set(r.shape.Slots, r.shape.storeExtent())
 	r.tier.loads, r.tier.rewrite = nil, st.Tiering.Usage().HasSpilled // the snapshot file holds those values too

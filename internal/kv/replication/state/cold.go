@@ -41,6 +41,18 @@ func (s *Store) Peek(f func(*store.Store)) (missedBytes int64) {
 // Fetch is like View for a function that reads about that many keys. It waits for their cold values without the lock, and calls f again
 // until f has not missed any; see store.Loads. The values stay cold.
 func (s *Store) Fetch(keys int, f func(*store.Store)) error {
+	return s.fetch(keys, f, (*store.Loads).Fetch)
+}
+
+// TryFetch is Fetch for a read that another node can serve. It may return store.ErrStalled.
+func (s *Store) TryFetch(keys int, f func(*store.Store)) error {
+	return s.fetch(keys, f, (*store.Loads).TryFetch)
+}
+
+// GivesUp reports whether reads of cold values end with store.ErrStalled at the moment.
+func (s *Store) GivesUp() bool { return s.data.Tiering.GivesUp() }
+
+func (s *Store) fetch(keys int, f func(*store.Store), fetchMissed func(*store.Loads) error) error {
 	var l *store.Loads
 	for {
 		s.View(func(st *store.Store) {
@@ -54,7 +66,7 @@ func (s *Store) Fetch(keys int, f func(*store.Store)) error {
 			l.Release()
 			return nil
 		}
-		if err := l.Fetch(); err != nil {
+		if err := fetchMissed(l); err != nil {
 			return err
 		}
 	}

@@ -77,7 +77,7 @@ func (s *Sampling) extract(source Source, keys [][]byte) (entries []sampledEntry
 	e, size := extractor{definition: s.Definition}, 0
 	for batch := range slices.Chunk(keys, minSample) {
 		read := make([]sampledEntry, len(batch))
-		err = source.Fetch(len(batch), func(st *store.Store) {
+		err = source.TryFetch(len(batch), func(st *store.Store) {
 			clear(read)
 			for i, key := range batch {
 				if it, exists := st.Get(key); exists && it.Kind == s.Definition.Kind {

@@ -15,6 +15,8 @@ type Source interface {
 	Update(f func(*store.Store))
 	// Fetch calls f under the read lock, and again as long as f misses cold values of about that many keys.
 	Fetch(keys int, f func(*store.Store)) error
+	// TryFetch is Fetch for a query. It may return store.ErrStalled instead of waiting.
+	TryFetch(keys int, f func(*store.Store)) error
 	// View calls f under the read lock.
 	View(f func(*store.Store))
 }

@@ -235,7 +235,8 @@ func (v *View) fetch(keys [][]byte, visit func(i int, st *store.Store, it store.
 		case v.frozen != nil:
 			read(v.frozen)
 		default:
-			if failure := v.source.Fetch(len(batch), read); failure != nil {
+			failure := v.source.TryFetch(len(batch), read)
+			if failure != nil {
 				return failure
 			}
 		}

@@ -13,7 +13,8 @@ import (
 // An attempt to run the commands that meets a stub has missed. It continues with a placeholder, only to discover what else the
 // commands need, and all its results are discarded. The owner then releases the store's lock, calls Fetch and makes another attempt.
 //
-// As a last resort, commands that need too many attempts or too much memory read the disk while they hold the lock.
+// As a last resort, commands that need too many attempts or too much memory read the disk while they hold the lock; see
+// hung_disk.go.
 //
 // The zero value is ready to use. A Loads is not safe for concurrent use.
 type Loads struct {
@@ -25,7 +26,10 @@ type Loads struct {
 	rounds   int   // calls of Fetch
 	blocking bool
 	recent   map[valuefile.Ref][]byte // the last blocking reads
-	err      error
+	timeouts int                      // of waits under the lock
+	// overdue is closed when a write has ended that an attempt has stopped waiting for. It may be nil.
+	overdue chan struct{}
+	err     error
 	// reservation is nil for a log entry, and for a read until Reserve.
 	reservation *reservation
 
@@ -115,14 +119,17 @@ func (l *Loads) step() {
 // load returns the bytes that a stub stands for, or nil after a miss. Outside an attempt it reads the disk.
 func (ti *Tiering) load(p stubID) []byte {
 	l := ti.loads
+	if l == nil && ti.isFrozen {
+		return ti.tier.readFrozen(p.ref)
+	}
 	if l == nil {
-		return ti.tier.mustRead(p.ref, !ti.isFrozen && ti.tier.relief == nil)
+		return ti.tier.mustRead(p.ref, ti.tier.relief == nil)
 	}
 	if stored := l.values[p.ref]; stored != nil {
 		return stored
 	}
 	if l.blocking && !l.missed {
-		return l.readNow(p.ref)
+		return l.readNow(p)
 	}
 	l.missed = true
 	if l.step(); !l.want(p) {
@@ -144,13 +151,19 @@ func (t *tier) mustRead(ref valuefile.Ref, isLocked bool) []byte {
 	return stored
 }
 
-func (l *Loads) readNow(ref valuefile.Ref) []byte {
+func (l *Loads) readNow(p stubID) []byte {
+	ref, files := p.ref, l.tier.Files
 	if stored := l.recent[ref]; stored != nil {
 		return stored
 	}
 	l.tier.Reads.Add(1)
 	l.tier.BlockingReads.Add(1)
-	stored, err := l.tier.Files.Read(ref)
+	var stored []byte
+	var err error
+	if !l.awaitLocked(func() { stored, err = files.Read(ref) }) {
+		l.add(p) // so that the next attempt waits until the disk responds
+		panic(errAbandoned)
+	}
 	if err != nil {
 		l.missed, l.err = true, l.tier.fail(err)
 		panic(errAbandoned)
@@ -177,17 +190,30 @@ func (l *Loads) want(p stubID) bool {
 	case p.node != 0:
 		l.leafBytes -= int(length)
 	}
+	l.add(p)
+	return true
+}
+
+// add is want without its limits.
+func (l *Loads) add(p stubID) {
 	if l.values == nil {
 		l.values = map[valuefile.Ref][]byte{}
 	}
 	p.key = bytes.Clone(p.key)
-	l.values[p.ref], l.wanted, l.bytes = nil, append(l.wanted, p), l.bytes+length
-	return true
+	l.values[p.ref], l.wanted, l.bytes = nil, append(l.wanted, p), l.bytes+int64(p.ref.Length)
 }
 
 // Fetch reads the values that the last attempt has missed. The caller must not hold the store's lock. An error is also the store's
 // Failure.
-func (l *Loads) Fetch() error {
+func (l *Loads) Fetch() error { return l.fetch(l.tier.Files.ReadAll) }
+
+// TryFetch is Fetch for a read that another node can serve. After ErrStalled, the values are still missed.
+func (l *Loads) TryFetch() error { return l.fetch(l.tier.tryReadAll) }
+
+func (l *Loads) fetch(readAll func([]valuefile.Ref) ([][]byte, error)) error {
+	if l.overdue != nil {
+		<-l.overdue
+	}
 	l.rounds++
 	l.missed, l.blocking = false, l.blocking || l.rounds >= maxRounds
 	if l.err != nil {
@@ -202,7 +228,11 @@ func (l *Loads) Fetch() error {
 		refs[i] = p.ref
 	}
 	start := time.Now()
-	found, err := t.Files.ReadAll(refs)
+	found, err := readAll(refs)
+	if errors.Is(err, ErrStalled) {
+		l.missed = true
+		return err
+	}
 	if t.Reads.Add(uint64(len(refs))); t.ObserveFetch != nil {
 		t.ObserveFetch(time.Since(start))
 	}

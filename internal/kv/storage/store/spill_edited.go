@@ -45,7 +45,17 @@ func (ti *Tiering) spillEdited() {
 	if e.writer == nil {
 		e.writer = v.Files.NewWriter()
 	}
-	if t.writeTo(e.writer) == nil {
+	var err error
+	written := make(chan struct{})
+	write := func() {
+		defer close(written)
+		err = t.writeTo(e.writer)
+	}
+	if !ti.loads.awaitLocked(write) {
+		ti.loads.overdue = written
+		panic(errAbandoned)
+	}
+	if err == nil {
 		ti.Install(t)
 	}
 }

@@ -14,6 +14,7 @@ import (
 //	loads.go            how a command runs without waiting for the disk
 //	readers.go          how concurrent reads do that
 //	fetch_limits.go     how much memory those commands may hold
+//	hung_disk.go        how commands stop waiting for a disk that hangs
 //	attempt.go          how a log entry that needed cold values is undone
 //	transfer.go         how values move between memory and files
 //	spill_edited.go     how a write changes more leaves than fit in memory
@@ -55,6 +56,8 @@ type Volume struct {
 	MaySpill func(bytes int64) bool
 	// MayDetach, if set, reports whether the volume has space for Snapshot.Detach.
 	MayDetach func() bool
+	// Awaiter, if set, lets commands stop waiting for the files.
+	Awaiter Awaiter
 	// ObserveFetch, if set, is called with the duration of each Loads.Fetch.
 	ObserveFetch func(time.Duration)
 
@@ -106,6 +109,7 @@ type tier struct {
 
 	writer  *valuefile.Writer // belongs to the goroutine that runs transfers
 	failure atomic.Pointer[error]
+	givesUp func() bool // see GiveUpWhen; may be nil
 
 	relief func(*Store) // see SetRelief
 	grown  int

@@ -226,6 +226,7 @@ func (host) Background(fn func())                             { fn() }
 func (host) BeginCompaction() bool                            { return true }
 func (host) EndCompaction()                                   {}
 func (host) Pace() (rest func())                              { return func() {} }
+func (host) NextRequestID() uint64                            { return 0 }
 func (host) Wake(*replica.Replica)                            {}
 func (host) LoseMessages()                                    {}
 func (host) Publish([]command.Message)                        {}
