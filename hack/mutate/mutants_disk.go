@@ -12,7 +12,7 @@ var diskMutants = []mutant{
 		name: "apply only what is synced locally", breaks: "a write that the followers have committed gets its reply",
 		file: "internal/kv/replication/replica/pending_writes.go", in: "func (p *pendingWrites) takeAppended(",
 		old: "p.barriers == 0", new: "p.barriers < 0",
-		killers: []killer{{simTests, "TestEveryCallSucceedsBesideOneSickDisk"}},
+		killers: []killer{{simTests, "TestEveryCallSucceedsBesideOneSickMachine"}},
 	},
 	{
 		name: "resign for equally slow disks", breaks: "leadership stays if all disks are slow",
@@ -25,5 +25,17 @@ var diskMutants = []mutant{
 		file: "internal/kv/node/service/disk_job.go", in: "func (j *DiskJob) Run(",
 		old: "}, timeout)", new: "}, timeout+time.Hour)",
 		killers: []killer{{nodeTests, "TestClusterServesWhileTheLeadersVolumeHangs"}},
+	},
+	{
+		name: "resend an own write as a new one", breaks: "a write whose leader cannot read a cold value is executed once",
+		file: "internal/kv/node/router/outcome.go", in: "func (r *Router) OnReplicaOutcome(",
+		old: "r.forwardLost(req)", new: "r.Reject(req)",
+		killers: []killer{{simTests, "TestEveryCallSucceedsBesideOneSickMachine"}},
+	},
+	{
+		name: "keep the writes that wait for a hung disk", breaks: "a write whose leader cannot read a cold value gets its reply",
+		file: "internal/kv/replication/replica/tier.go", in: "func (r *Replica) returnStalledProposals(",
+		old: "r.abandonProposals(r.raftTerm)", new: "",
+		killers: []killer{{simTests, "TestEveryCallSucceedsBesideOneSickMachine"}},
 	},
 }

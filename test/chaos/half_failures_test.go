@@ -53,12 +53,19 @@ var halfFailures = []halfFailure{
 		return disk.hang.Unlock
 	}},
 	{"one-way cut while a node joins", health.NodesDisconnected, func(c *chaos, a, b *machine) func() {
-		end := c.network.dropFrom(a.number, b.number)
-		if err := c.scaleUp(); err != nil {
-			c.problem("%v", err)
-		}
-		return end
+		defer c.addNodeDuringFault()
+		return c.network.dropFrom(a.number, b.number)
 	}},
+	{"a twentieth of the CPU while a node joins", "wait for a CPU", func(c *chaos, a, _ *machine) func() {
+		defer c.addNodeDuringFault()
+		return a.throttle()
+	}},
+}
+
+func (c *chaos) addNodeDuringFault() {
+	if err := c.scaleUp(); err != nil {
+		c.problem("%v", err)
+	}
 }
 
 func lossyLink(share float64) func(c *chaos, a, b *machine) func() {

@@ -84,6 +84,8 @@ var faultKinds = []faultKind{
 		w.after(f.For, nil, func() { m.fs.SetSize(unlimitedDisk) })
 	}, false, false},
 	{hungDisk, 0, func(w *world, f Fault, m *machine) { m.hungUntil = w.now + int64(f.For) }, false, false},
+	{hungReads, 0, func(w *world, f Fault, m *machine) { m.readsHangUntil = w.now + int64(f.For) }, false, false},
+	{throttled, 0, (*world).throttle, false, false},
 	{slowDisk, 3, func(w *world, f Fault, m *machine) {
 		m.diskSlowdown = int64(10 + f.N%200)
 		w.after(f.For, nil, func() { m.diskSlowdown = 1 })
@@ -154,6 +156,10 @@ var faultKinds = []faultKind{
 			_ = p.node.Drain(ctx) // starts draining, which continues in the background
 		})
 		w.after(500*time.Millisecond, p, func() {
+			if p.hungReads > 0 { // it could not stop within its grace period
+				p.kill()
+				return
+			}
 			if err := p.node.Close(); err != nil && !p.m.fs.Stopped() {
 				w.fail("%s does not stop: %v", m.name, err)
 			}
@@ -251,12 +257,12 @@ func generateSchedule(c Config) []Fault {
 		}
 		out = append(out, f)
 	}
-	addHungDisks(out)
+	addHalfFailures(out)
 	if c.Scaling {
 		addScalingFaults(c.Seed, out)
 	}
 	if c.Tiering {
-		addTieringFaults(c.Seed, out)
+		addTieringFaults(&c, out)
 	}
 	if c.Standby != nil {
 		spreadFaults(c.Seed, out)

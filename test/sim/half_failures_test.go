@@ -13,24 +13,62 @@ import (
 // hundredfold is the Fault.N that makes a slow disk take a hundred times as long.
 const hundredfold = 90
 
+// requireAvailable runs a cluster, and checks that every call has succeeded in time.
+func requireAvailable(t *testing.T, c Config) Result {
+	if *seed != 0 {
+		c.Log = t.Output()
+	}
+	r := Run(c)
+	require.Nil(t, r.Failure, "%+v", r.Failure)
+	require.Empty(t, r.Availability.Failures)
+	require.Less(t, r.Availability.Slowest, 3*time.Second)
+	t.Logf("the slowest call took %v", r.Availability.Slowest)
+	return r
+}
+
+// seeds returns the first n seeds from -first, or the one from -seed.
+func seeds(n int) (all []uint64) {
+	if *seed != 0 {
+		return []uint64{*seed}
+	}
+	for i := range n {
+		all = append(all, max(*begin, 1)+uint64(i))
+	}
+	return all
+}
+
 // Each machine has the fault in turn, so each leader meets it.
-func TestEveryCallSucceedsBesideOneSickDisk(t *testing.T) {
-	const lasts, every = 6 * time.Second, 10 * time.Second
-	for _, kind := range []string{hungDisk, slowDisk} {
-		for seed := range long.Pick[uint64](2, 12) {
-			t.Run(fmt.Sprint(kind, "/", seed), func(t *testing.T) {
-				c := Config{Seed: seed + 1, Machines: 3, Partitions: 1, Replicas: 3, Duration: warmUp + 3*every}
-				if seed%2 == 1 { // with transactions across partitions, and a machine that joins during the first fault
+func TestEveryCallSucceedsBesideOneSickMachine(t *testing.T) {
+	for _, h := range []struct {
+		kind    string
+		lasts   time.Duration
+		seeds   int    // in a short run
+		finding string // of the health model, for a machine's name
+	}{
+		{hungDisk, 6 * time.Second, 2, "the disk of %s does not respond"},
+		{slowDisk, 6 * time.Second, 2, ""}, // it is reported after ten seconds
+		{hungReads, 4 * time.Second, 1, "the disk of %s does not respond"},
+		{throttled, 8 * time.Second, 1, "commands wait for a CPU on %s"},
+	} {
+		for _, seed := range seeds(long.Pick(h.seeds, 12)) {
+			t.Run(fmt.Sprint(h.kind, "/", seed), func(t *testing.T) {
+				every := h.lasts + 4*time.Second
+				c := Config{Seed: seed, Machines: 3, Partitions: 1, Replicas: 3, Duration: warmUp + 3*every, Tiering: h.kind == hungReads}
+				if seed%2 == 0 { // with transactions across partitions, and a machine that joins during the first fault
 					c.Machines, c.Partitions = 4, 2
 					c.Faults = []Fault{{At: warmUp + time.Second, Kind: scaleUp}}
 				}
-				for i := range 3 {
-					c.Faults = append(c.Faults, Fault{At: warmUp + time.Duration(i)*every, Kind: kind, Machine: i, For: lasts, N: hundredfold})
+				if c.Tiering && seed%4 > 1 {
+					c.Loads = []string{"wide", "collections", "once"}
 				}
-				r := Run(c)
-				require.Nil(t, r.Failure, "%+v", r.Failure)
-				require.Empty(t, r.Availability.Failures)
-				require.Less(t, r.Availability.Slowest, 3*time.Second)
+				for i := range 3 {
+					c.Faults = append(c.Faults, Fault{At: warmUp + time.Duration(i)*every, Kind: h.kind, Machine: i, For: h.lasts, N: hundredfold})
+				}
+				r := requireAvailable(t, c)
+				if h.finding != "" { // some machines have no replicas, or no cold values
+					require.Regexp(t, fmt.Sprintf(h.finding, "n[0-2]"), r.Availability.Findings)
+					require.NotRegexp(t, fmt.Sprintf(h.finding, "n[3-9]"), r.Availability.Findings)
+				}
 			})
 		}
 	}
@@ -60,10 +98,7 @@ func TestEveryCallSucceedsBesideOneBrokenLink(t *testing.T) {
 				for i := range 10 {
 					c.Faults = append(c.Faults, Fault{At: warmUp + time.Duration(i)*every, Kind: kind, Machine: i, Peer: i + 1 + i/2, For: untilRelayed})
 				}
-				r := Run(c)
-				require.Nil(t, r.Failure, "%+v", r.Failure)
-				require.Empty(t, r.Availability.Failures)
-				require.Less(t, r.Availability.Slowest, 3*time.Second)
+				requireAvailable(t, c)
 			})
 		}
 	}

@@ -23,32 +23,36 @@ import (
 
 // machine is a simulated host: a disk, a clock and at most one process.
 type machine struct {
-	w            *world
-	name         string
-	zone         string
-	fs           *crashfs.FS
-	process      *process
-	removed      bool    // it has left the cluster permanently
-	leaving      bool    // it is being decommissioned
-	wipe         bool    // replace the volume before the next start
-	clockRate    float64 // speed of the monotonic clock
-	clockOffset  int64   // wall clock offset in milliseconds
-	diskSlowdown int64   // disk latency multiplier
-	hungUntil    int64   // the log makes no progress before this simulated time
-	oldVersion   bool    // it runs an earlier version
-	killAtStop   bool    // when its disk stops, only the process dies
-	tiering      machineTiering
-	ids          []cluster.NodeID // every node that has run here, oldest first
-	traffic      traffic
+	w              *world
+	name           string
+	zone           string
+	fs             *crashfs.FS
+	process        *process
+	removed        bool    // it has left the cluster permanently
+	leaving        bool    // it is being decommissioned
+	wipe           bool    // replace the volume before the next start
+	clockRate      float64 // speed of the monotonic clock
+	clockOffset    int64   // wall clock offset in milliseconds
+	diskSlowdown   int64   // disk latency multiplier
+	hungUntil      int64   // the log makes no progress before this simulated time
+	readsHangUntil int64   // nor do reads of value files before this one
+	throttledUntil int64   // see throttle
+	oldVersion     bool    // it runs an earlier version
+	killAtStop     bool    // when its disk stops, only the process dies
+	tiering        machineTiering
+	ids            []cluster.NodeID // every node that has run here, oldest first
+	traffic        traffic
 }
 
 // process is one run of a node, from start to exit. It implements node.Driver.
 type process struct {
-	m       *machine
-	w       *world
-	node    *node.Node // nil during startup
-	dead    bool
-	started int64 // simulated time
+	m         *machine
+	w         *world
+	node      *node.Node // nil during startup
+	dead      bool
+	started   int64 // simulated time
+	depth     int   // calls of run that have not returned
+	hungReads int   // that tasks wait for
 
 	loops     []*loop
 	tasks     []*task
@@ -141,7 +145,9 @@ func (p *process) run(fn func()) {
 	if p.dead {
 		return
 	}
+	p.depth++
 	defer func() {
+		p.depth--
 		if v := recover(); v != nil {
 			e, ok := v.(processExit)
 			switch {
@@ -328,6 +334,9 @@ const unlimitedDisk = 1 << 40
 // Await implements node.Driver. It runs pending work immediately until done is closed, and grows the volume if the node
 // is waiting for disk space.
 func (p *process) Await(done <-chan struct{}) {
+	caller := p.w.task
+	p.w.task = nil // the loops are not part of it
+	defer func() { p.w.task = caller }()
 	for i := range 1000 {
 		select {
 		case <-done:

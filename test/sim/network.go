@@ -74,8 +74,7 @@ func (n *network) blocked(from, to string) bool { return n.blockedUntil[[2]strin
 
 // reachable reports whether a and b are both running and packets pass in both directions.
 func (n *network) reachable(a, b *process) bool {
-	return !a.dead && !b.dead && a.pausedUntil < n.w.now && b.pausedUntil < n.w.now &&
-		!n.blocked(a.m.name, b.m.name) && !n.blocked(b.m.name, a.m.name)
+	return a.responds() && b.responds() && !n.blocked(a.m.name, b.m.name) && !n.blocked(b.m.name, a.m.name)
 }
 
 func (p *peer) linked() bool { return p.out != nil && p.in != nil }

@@ -165,6 +165,7 @@ func (ac adminClient) Status(context.Context) (*cluster.NodeStatus, error) {
 	if err != nil {
 		return nil, err
 	}
+	ac.o.w.health.observe(ac.machine, s)
 	if ac.o.w.machine(ac.machine).oldVersion {
 		s.BatchFormat = formats.Minimum
 	}

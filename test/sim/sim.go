@@ -298,6 +298,7 @@ func (w *world) endFaults() {
 		m.fs.SetSize(unlimitedDisk)
 		m.fs.Heal()
 		m.diskSlowdown, m.hungUntil = 1, 0
+		m.readsHangUntil, m.throttledUntil = 0, 0
 		if p := m.process; p != nil {
 			p.pauseCountdown = 0
 		}

@@ -36,9 +36,12 @@ const (
 )
 
 // addTieringFaults replaces some faults of a schedule with those for tiering.
-func addTieringFaults(seed uint64, faults []Fault) {
-	random := rand.New(rand.NewPCG(seed, 0x71e4))
+func addTieringFaults(c *Config, faults []Fault) {
+	random := rand.New(rand.NewPCG(c.Seed, 0x71e4))
 	kinds := []string{fileCrash, fileCrash, fileCrash, valueFileDamage, valueFileDamage, tieringSwitching}
+	if c.Standby == nil { // its managers read on goroutines of their own, which the simulation cannot suspend
+		kinds = append(kinds, hungReads, hungReads, hungReads)
+	}
 	for i := range faults {
 		if random.IntN(3) == 0 {
 			faults[i].Kind = kinds[random.IntN(len(kinds))]
@@ -109,7 +112,11 @@ func (w *world) nextBallast(n int, stopped *bool) {
 	}
 	w.after(0, p, func() { p.submit(calls...) })
 	if random.IntN(5) == 0 {
-		p.Background(func() { _ = p.node.Tiering().SpillAll() }) // tiering may be off, or the disk full
+		p.Background(func() {
+			if p.hungReads == 0 { // the cleaner may be among them
+				_ = p.node.Tiering().SpillAll() // tiering may be off, or the disk full
+			}
+		})
 	}
 }
 
@@ -138,7 +145,18 @@ const valuesDir = dataDir + "/values"
 func (fs trappedFS) Create(name string) (vfs.File, error) {
 	fs.spring(0, strings.HasPrefix(name, valuesDir))
 	fs.spring(1, strings.HasPrefix(name, dataDir+"/snapshots"))
-	return fs.FS.Create(name)
+	return fs.open(fs.FS.Create, name)
+}
+
+// Open implements vfs.FS.
+func (fs trappedFS) Open(name string) (vfs.File, error) { return fs.open(fs.FS.Open, name) }
+
+func (fs trappedFS) open(open func(string) (vfs.File, error), name string) (vfs.File, error) {
+	f, err := open(name)
+	if err != nil || !strings.HasPrefix(name, valuesDir) {
+		return f, err
+	}
+	return valueFile{f, fs.m.process}, nil
 }
 
 // Remove implements vfs.FS.

@@ -38,6 +38,7 @@ type world struct {
 	tiering     TieringResult
 	merges      mergeDriver
 	calls       []*openCall
+	health      healthReport
 	// compactsRarely keeps the default intervals between snapshots.
 	compactsRarely bool
 	// membersChanged, if not nil, runs once when a membership change has been applied.
