@@ -30,7 +30,8 @@ type coldCluster struct {
 
 func startColdCluster(t *testing.T, partition uint32) *coldCluster {
 	nodes := startWithHangingVolumes(t, 2, func(n *nodetest.Node) {
-		n.Options.Tiering, n.Options.MemoryLimit, n.Options.MinSpillBytes = true, 64<<20, 1
+		n.Options.Tiering, n.Options.MemoryLimit = true, 64<<20
+		n.Options.MinSpillBytes = 1
 	})
 	sick := nodetest.Leader(t, partition, nodes...)
 	return &coldCluster{t: t, sick: sick, other: nodes[(slices.Index(nodes, sick)+1)%len(nodes)], partition: partition}

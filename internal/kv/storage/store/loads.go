@@ -200,7 +200,9 @@ func (l *Loads) add(p stubID) {
 		l.values = map[valuefile.Ref][]byte{}
 	}
 	p.key = bytes.Clone(p.key)
-	l.values[p.ref], l.wanted, l.bytes = nil, append(l.wanted, p), l.bytes+int64(p.ref.Length)
+	l.values[p.ref] = nil
+	l.wanted = append(l.wanted, p)
+	l.bytes += int64(p.ref.Length)
 }
 
 // Fetch reads the values that the last attempt has missed. The caller must not hold the store's lock. An error is also the store's
