@@ -18,7 +18,7 @@ func (u *Users) Restored(ownPassword bool) *Users {
 		}
 		user = user.clone()
 		user.owner, user.formerOwner, user.setIn = "", user.owner, cluster.SetInBackup
-		next.byName[name] = user
+		next.byName[name] = user.seal()
 	}
 	if ownPassword {
 		next.mode = cluster.AccessRequired

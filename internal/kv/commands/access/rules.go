@@ -67,6 +67,9 @@ func ParsePermissions(text string) ([]string, error) {
 // applyRules applies rules in order. If fromDocument is set, unknown command names are preserved, because a newer version
 // may have written them. After an error the user must be discarded.
 func (u *User) applyRules(rules []string, fromDocument bool) error {
+	if !fromDocument && countWords(rules) > maxRuleWords {
+		return errTooManyRules
+	}
 	rules, err := joinParentheses(rules)
 	if err != nil {
 		return err
@@ -90,27 +93,41 @@ func (u *User) applyRules(rules []string, fromDocument bool) error {
 	case len(u.passwords) > MaxPasswords:
 		return invalidf("a user can have at most %d passwords: remove old ones with < or !", MaxPasswords)
 	case count > maxRules:
-		return invalidf("a user can have at most %d rules: use patterns and categories", maxRules)
+		return errTooManyRules
 	}
 	u.unrestricted = slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allowsAll() })
 	u.hasDatabaseRules = slices.ContainsFunc(u.selectors, func(s selector) bool { return s.databases.rule != "" })
 	return nil
 }
 
+var errTooManyRules = invalidf("a user can have at most %d rules: use patterns and categories", maxRules)
+
+// maxRuleWords limits one change, because each of its rules is compared with the earlier ones. It leaves room for rules that are repeated.
+const maxRuleWords = 16 * maxRules
+
+// countWords counts rules, including those within a selector.
+func countWords(rules []string) (count int) {
+	for _, r := range rules {
+		for range strings.FieldsSeq(r) {
+			count++
+		}
+	}
+	return count
+}
+
 // joinParentheses joins each selector that spans several arguments into one rule.
 func joinParentheses(rules []string) ([]string, error) {
 	var out []string
-	for i := 0; i < len(rules); i++ {
-		r := rules[i]
-		if strings.HasPrefix(r, "(") {
-			for !strings.HasSuffix(r, ")") {
-				if i++; i == len(rules) {
-					return nil, &RuleError{r, "the parenthesis is not closed"}
-				}
-				r += " " + rules[i]
-			}
+	for len(rules) > 0 {
+		last := 0
+		if strings.HasPrefix(rules[0], "(") {
+			last = slices.IndexFunc(rules, func(r string) bool { return strings.HasSuffix(r, ")") })
 		}
-		out = append(out, r)
+		if last < 0 {
+			return nil, &RuleError{strings.Join(rules, " "), "the parenthesis is not closed"}
+		}
+		out = append(out, strings.Join(rules[:last+1], " "))
+		rules = rules[last+1:]
 	}
 	return out, nil
 }

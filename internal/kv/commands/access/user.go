@@ -47,6 +47,9 @@ type User struct {
 
 	unrestricted     bool
 	hasDatabaseRules bool
+
+	// Every change writes and reads the whole list, so each user keeps its part of Users.Encode and Users.Status; see seal.
+	encoded, shownRules string
 }
 
 // newUser returns a user in the initial state of ACL SETUSER: disabled and without permissions.

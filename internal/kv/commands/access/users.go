@@ -51,7 +51,7 @@ func newDefault(rules ...string) *User {
 	if err := u.applyRules(append([]string{"on", "nopass", "~*", "&*", "+@all"}, rules...), false); err != nil {
 		panic(err)
 	}
-	return u
+	return u.seal()
 }
 
 // Open returns the user list of a cluster without configured users, in which every client has all permissions. Its
@@ -163,7 +163,7 @@ func (u *Users) Status() *cluster.UsersStatus {
 	for _, user := range u.All() {
 		s.Users = append(s.Users, cluster.UserStatus{
 			Name: user.name, Owner: user.owner, Enabled: user.enabled, Passwords: len(user.passwords),
-			Rules: strings.Join(user.rules(false), " "), SetIn: user.setIn, FormerOwner: user.formerOwner, InheritedPasswords: user.inherited,
+			Rules: user.shownRules, SetIn: user.setIn, FormerOwner: user.formerOwner, InheritedPasswords: user.inherited,
 		})
 	}
 	return s
@@ -268,7 +268,7 @@ func (u *Users) set(s cluster.SetUser, clusterID string, inherited []hash, sameO
 	if before == nil || !before.enabled || before.noPassword && !user.noPassword {
 		user.since = u.revision
 	}
-	u.byName[s.Name] = user
+	u.byName[s.Name] = user.seal()
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -219,5 +220,23 @@ func TestEncodeDecodeRoundTrip(t *testing.T) {
 		_, err := Decode([]byte(damaged))
 		require.Error(t, err)
 		require.NotContains(t, err.Error(), "planted")
+	}
+}
+
+func TestDecodingParsesOnlyTheUsersThatHaveChanged(t *testing.T) {
+	before := withUsers(t, Open(), "same on >a ~a:* +get", "changed on >b ~b:* +get")
+	encoded := withUsers(t, before, "changed +set").Encode()
+	after, err := DecodeAfter(before, encoded)
+	require.NoError(t, err)
+	require.Same(t, before.User("same"), after.User("same"))
+	require.Contains(t, after.User("changed").Rules(), "+set")
+	require.Equal(t, encoded, after.Encode())
+}
+
+func TestAHugeChangeIsRefusedBeforeItsRulesAreApplied(t *testing.T) {
+	repeated := slices.Repeat([]string{"~same"}, maxRuleWords+1)
+	for _, rules := range [][]string{repeated, {"(" + strings.Join(repeated, " ") + ")"}} {
+		_, err := Open().Apply(cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "u", Rules: rules}}})
+		require.ErrorIs(t, err, errTooManyRules)
 	}
 }

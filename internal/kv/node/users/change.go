@@ -101,7 +101,7 @@ func (ch *change) onRead(reply string) {
 	current := ch.users.initial
 	if encoded, found := operations.DecodeUsers([]byte(reply)); found {
 		var err error
-		if current, err = access.Decode(encoded); err != nil {
+		if current, err = access.DecodeAfter(ch.users.Users(), encoded); err != nil {
 			ch.done(nil, err)
 			return
 		}

@@ -190,7 +190,7 @@ func (s *Service) applyDocument(encoded []byte) {
 	if len(s.unreadable) > 0 && bytes.Equal(encoded, s.unreadable) {
 		return
 	}
-	next, err := access.Decode(encoded)
+	next, err := access.DecodeAfter(s.Users(), encoded)
 	if err != nil {
 		s.unreadable = encoded
 		s.rt.Logger.Error("this version cannot read the user list that a peer sent, so the previous list stays in effect: upgrade kvnode to "+
