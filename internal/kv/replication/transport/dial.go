@@ -24,8 +24,10 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 	t := &p.t.config.Timing
 	backoff := t.RetryMin
 	down := time.Now()
+	prefersRelay := false
 	for ctx.Err() == nil {
-		path, err := p.dialAny(ctx)
+		path, err := p.dialAny(ctx, prefersRelay)
+		prefersRelay = false
 		if err != nil {
 			if ctx.Err() != nil {
 				return
@@ -35,6 +37,7 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 			p.logLimiter.reset()
 			up := time.Now()
 			err := p.runStream(ctx, path)
+			prefersRelay = errors.Is(err, errEndedUnheard)
 			if down = time.Now(); down.Sub(up) > t.RetryMax {
 				backoff = t.RetryMin
 			}
@@ -55,22 +58,35 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 }
 
 // dialAny opens the first path of a stream: directly, or else through a relay. If both fail, it returns the error of the former.
-func (p *peer) dialAny(ctx context.Context) (*outPath, error) {
-	open := func(ctx context.Context, r route) (*outPath, error) { return p.dial(ctx, r, streamPath, http.Header{}) }
-	path, err := p.dialDirect(ctx, open)
+// With prefersRelay it begins with a relay, because a dial on a link that is known to be broken may have to time out.
+func (p *peer) dialAny(ctx context.Context, prefersRelay bool) (*outPath, error) {
+	if prefersRelay {
+		if path, ok := p.dialRelayed(ctx); ok {
+			return path, nil
+		}
+	}
+	path, err := p.dialDirect(ctx, p.openStream)
 	refused, hasAnswered := errors.AsType[*refusal](err)
 	if err == nil || (hasAnswered && refused.status != http.StatusMisdirectedRequest) {
 		return path, err
 	}
+	if path, ok := p.dialRelayed(ctx); ok {
+		return path, nil
+	}
+	return nil, err
+}
+
+func (p *peer) dialRelayed(ctx context.Context) (_ *outPath, ok bool) {
 	relay, found := p.t.chooseRelay(p)
 	if !found {
-		return nil, err
+		return nil, false
 	}
-	path, relayErr := open(ctx, relay)
-	if relayErr != nil {
-		return nil, err
-	}
-	return path, nil
+	path, err := p.openStream(ctx, relay)
+	return path, err == nil
+}
+
+func (p *peer) openStream(ctx context.Context, r route) (*outPath, error) {
+	return p.dial(ctx, r, streamPath, http.Header{})
 }
 
 // dialDirect tries each known address of the peer once. If all fail, it returns the error for the configured one.

@@ -57,6 +57,8 @@ func (path *outPath) markHeard() {
 var (
 	errSilent = errors.New("the direct link has stopped delivering data")
 	errLossy  = errors.New("the direct link loses many packets")
+	// A firewall that resets connections can tell one end, and leave the other one waiting.
+	errEndedUnheard = errors.New("the peer has ended the stream, and the direct link has not delivered that")
 )
 
 // fault returns what is wrong with the path, or nil.
@@ -150,6 +152,11 @@ func (s *outStream) avoidFaults(path *outPath) {
 			continue
 		}
 		spare, err := s.openSpare(path.ctx, relay)
+		refused, ok := errors.AsType[*refusal](err)
+		if ok && refused.status == http.StatusConflict && path.fault() != nil {
+			s.cancel(errEndedUnheard)
+			return
+		}
 		if err != nil {
 			continue
 		}

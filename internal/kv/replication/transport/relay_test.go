@@ -162,6 +162,20 @@ func TestRelayedStreamEndsWithItsPeer(t *testing.T) {
 	n.a.waitFor("the break", func() bool { return len(n.a.unreachable) == 1 })
 }
 
+func TestStreamThatOnlyThePeerSawEndIsReplacedWithoutATimeout(t *testing.T) {
+	checkLeaks(t)
+	n := newTriangle(t)
+	n.a.config.Timing.IdleTimeout, n.a.config.Timing.HandshakeTimeout = time.Hour, time.Hour
+	n.a.restart()
+	n.connect()
+	n.link.setDrop(true, true) // so a direct dial gets no answer
+	from := n.b.peer(n.a.id)
+	from.mu.Lock()
+	from.in.close()
+	from.mu.Unlock()
+	n.waitForRelay(n.relay.id)
+}
+
 func TestStreamToABusyPeerStaysDirect(t *testing.T) {
 	checkLeaks(t)
 	n := newTriangle(t)
