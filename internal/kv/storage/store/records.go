@@ -37,9 +37,19 @@ func EachRecord(src io.Reader, each func(*Record) error) error {
 
 // ReadRecords is like EachRecord, but also returns the snapshot's users and metadata.
 func ReadRecords(src io.Reader, each func(*Record) error) (*Extras, error) {
+	return readRecords(src, nil, each)
+}
+
+// ReadKeys is like ReadRecords for a caller that ignores the values of strings, so it needs no memory for a large one.
+func ReadKeys(src io.Reader, each func(*Record) error) (*Extras, error) {
+	return readRecords(src, func([]byte) bool { return false }, each)
+}
+
+func readRecords(src io.Reader, keepsValue func(key []byte) bool, each func(*Record) error) (*Extras, error) {
 	extras := new(Extras)
 	in, err := openSnapshot(src)
 	if err == nil {
+		in.keep = keepsValue
 		_, err = in.next(8 * int(in.tombstoneCount))
 	}
 	if err == nil {

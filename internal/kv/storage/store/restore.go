@@ -276,11 +276,10 @@ func (in *snapshotReader) item(it *storedItem) error {
 	case expireAt > math.MaxInt64:
 		return fmt.Errorf("expiry time %d: %w", expireAt, ErrCorrupt)
 	}
-	kv, err := in.next(int(keyLen) + int(valueLen))
-	if err != nil {
+	it.Item = Item{Kind: kind, ExpireAt: int64(expireAt), Version: version}
+	if err := in.keyAndValue(it, int(keyLen), int(valueLen)); err != nil {
 		return err
 	}
-	it.key, it.Item = kv[:keyLen], Item{Kind: kind, Value: kv[keyLen:], ExpireAt: int64(expireAt), Version: version}
 	if isStub {
 		it.Kind |= coldKind
 	}
@@ -291,6 +290,48 @@ func (in *snapshotReader) item(it *storedItem) error {
 		return fmt.Errorf("%w: %w", err, ErrCorrupt)
 	}
 	return nil
+}
+
+// largeBytes is the size from which a reader that has little memory must not simply read a string or a block.
+const largeBytes = 4 << 20
+
+// keyAndValue reads the rest of an item. It leaves out the value of a large string that is not kept.
+func (in *snapshotReader) keyAndValue(it *storedItem, keyLen, valueLen int) error {
+	if it.Kind != String || valueLen < largeBytes {
+		kv, err := in.next(keyLen + valueLen)
+		if err == nil {
+			it.key, it.Value = kv[:keyLen], kv[keyLen:]
+		}
+		return err
+	}
+	key, err := in.next(keyLen)
+	if err != nil {
+		return err
+	}
+	it.key = bytes.Clone(key)
+	if in.keep != nil && !in.keep(it.key) {
+		return in.discard(valueLen)
+	}
+	it.Value, err = in.nextAdmitted(valueLen)
+	return err
+}
+
+// nextAdmitted is next, after the swap, if there is one, has found the memory.
+func (in *snapshotReader) nextAdmitted(n int) ([]byte, error) {
+	if in.swap != nil && n >= largeBytes {
+		if err := in.swap.admit(int64(n)); err != nil {
+			return nil, err
+		}
+	}
+	return in.next(n)
+}
+
+// discard skips n bytes without holding them.
+func (in *snapshotReader) discard(n int) (err error) {
+	for ; n > 0 && err == nil; n -= snapshotBuffered {
+		_, err = in.next(min(n, snapshotBuffered))
+	}
+	return err
 }
 
 // add inserts a new key from a snapshot, adding shift to the expiry times of the key and its elements.
@@ -346,6 +387,17 @@ func (in *snapshotReader) putItem(s *Store, it *storedItem, shift int64) error {
 
 // eachBlock calls f for each block of a tree's elements.
 func (in *snapshotReader) eachBlock(f func(tree.Elements) error) error {
+	return in.eachBlockLength(func(length int) error {
+		b, err := in.nextAdmitted(length)
+		if err != nil {
+			return err
+		}
+		return f(b)
+	})
+}
+
+// eachBlockLength calls read before each block of a tree's elements, which it must consume.
+func (in *snapshotReader) eachBlockLength(read func(length int) error) error {
 	for {
 		head, err := in.next(4)
 		if err != nil {
@@ -355,11 +407,7 @@ func (in *snapshotReader) eachBlock(f func(tree.Elements) error) error {
 		if length == 0 {
 			return nil
 		}
-		b, err := in.next(int(length))
-		if err != nil {
-			return err
-		}
-		if err := f(b); err != nil {
+		if err := read(int(length)); err != nil {
 			return err
 		}
 	}
@@ -376,7 +424,7 @@ func (in *snapshotReader) skipTrees(it *storedItem) error {
 // skipBlocks skips n sequences of blocks.
 func (in *snapshotReader) skipBlocks(n int) (err error) {
 	for ; n > 0 && err == nil; n-- {
-		err = in.eachBlock(func(tree.Elements) error { return nil })
+		err = in.eachBlockLength(in.discard)
 	}
 	return err
 }

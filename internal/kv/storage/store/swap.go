@@ -138,6 +138,17 @@ func (w *Swap) relieve() {
 	}
 }
 
+// admit makes room for reading a value of that size, or returns the host's error. Its buffer grows as it arrives, and is then copied.
+func (w *Swap) admit(bytes int64) error {
+	const copies = 3
+	if err := w.Pass(); err != nil {
+		return err
+	}
+	_, memory := w.measure()
+	_, err := w.host.UseMemory(memory + copies*bytes)
+	return err
+}
+
 // Pass moves the blocks out of the heap if they take half of their limit, and frees the disk space of dead blocks. The blocks can grow by
 // the other half until the next pass.
 func (w *Swap) Pass() error {

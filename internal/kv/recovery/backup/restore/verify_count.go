@@ -44,7 +44,7 @@ func scanAndCount(read snapshotSource, expected uint64, memory int64) (keys, rev
 	for pass := range passes {
 		keys, hashes = 0, hashes[:0]
 		err = read(func(snapshot io.Reader) error {
-			extras, err := store.ReadRecords(snapshot, func(r *store.Record) error {
+			extras, err := store.ReadKeys(snapshot, func(r *store.Record) error {
 				keys++
 				h := maphash.Bytes(seed, r.Key)
 				owner, _ := bits.Mul64(h, passes)
@@ -86,7 +86,7 @@ func repeatedIn(hashes []uint64) []uint64 {
 func compareKeys(read snapshotSource, seed maphash.Seed, hashes []uint64) error {
 	seen := map[string]bool{}
 	return read(func(snapshot io.Reader) error {
-		return store.EachRecord(snapshot, func(r *store.Record) error {
+		_, err := store.ReadKeys(snapshot, func(r *store.Record) error {
 			if seen[string(r.Key)] {
 				return fmt.Errorf("duplicate key: %w", store.ErrCorrupt)
 			}
@@ -95,5 +95,6 @@ func compareKeys(read snapshotSource, seed maphash.Seed, hashes []uint64) error 
 			}
 			return nil
 		})
+		return err
 	})
 }
