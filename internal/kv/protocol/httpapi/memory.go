@@ -13,6 +13,7 @@ import (
 	"connectrpc.com/connect"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 )
@@ -23,6 +24,8 @@ const (
 	// Until its write is applied, a body exists in up to bodyCopies copies, such as the read buffer, the parsed
 	// message, the command, the log entry and the disk buffer. It is rejected only if not even minBodyCopies fit.
 	bodyCopies, minBodyCopies = 6, 3
+	// A body with short elements or operations takes elementsFactor times as much when it is parsed.
+	elementsFactor = 4
 	// stallTimeout is how long a client that holds memory may go without sending. replyTimeout is how long it may take
 	// to read a large reply, plus one second per MiB.
 	stallTimeout, replyTimeout = 10 * time.Second, time.Minute
@@ -46,6 +49,7 @@ type requestMemory struct {
 	added   int64 // bytes passed to reserveReply
 
 	read, reserved int64   // bytes of the body
+	factor         int64   // elementsFactor or 1
 	declaredLen    int64   // the body's length, once known
 	ended          bool    // the body has returned EOF or an error
 	enveloped      bool    // the body is length-prefixed, as in gRPC
@@ -66,9 +70,9 @@ func (m *requestMemory) Value(key any) any {
 // client may take to read a page while others wait for its memory.
 func withinBudget(b *budget.Budget, pageTimeout time.Duration, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		kind := r.Header.Get("Content-Type")
+		kind, factor := r.Header.Get("Content-Type"), bodyFactor(r.URL.Path)
 		m := &requestMemory{
-			Context: r.Context(), ReadCloser: r.Body, w: w, reserved: unchargedBodyBytes, declaredLen: r.ContentLength,
+			Context: r.Context(), ReadCloser: r.Body, w: w, factor: factor, reserved: unchargedBodyBytes / factor, declaredLen: r.ContentLength,
 			enveloped: strings.HasPrefix(kind, "application/grpc") || strings.HasPrefix(kind, "application/connect+"),
 		}
 		m.body.Init(b, budget.Requests)
@@ -87,6 +91,13 @@ func withinBudget(b *budget.Budget, pageTimeout time.Duration, next http.Handler
 	})
 }
 
+func bodyFactor(path string) int64 {
+	if strings.HasPrefix(path, "/v1/elements/") || strings.HasSuffix(path, "Elements") || path == kvv1connect.KVBatchProcedure {
+		return elementsFactor
+	}
+	return 1
+}
+
 // Read implements io.Reader. Once the body exceeds the uncharged size, Read waits until memory is reserved for all of
 // it.
 func (m *requestMemory) Read(p []byte) (int, error) {
@@ -95,7 +106,7 @@ func (m *requestMemory) Read(p []byte) (int, error) {
 			return 0, err
 		}
 	}
-	if m.read > unchargedBodyBytes {
+	if m.read > unchargedBodyBytes/m.factor {
 		control := http.NewResponseController(m.w)
 		_ = control.SetReadDeadline(time.Now().Add(stallTimeout)) // not every writer has deadlines
 		defer func() { _ = control.SetReadDeadline(time.Time{}) }()
@@ -130,7 +141,7 @@ func (m *requestMemory) reserveBody() error {
 	if least > b.Capacity() {
 		return outOfMemory(b.Refuse(least))
 	}
-	if err := reserve(m, &m.body, max(least, min(bodyCopies*size, b.Capacity()/2+1))-m.body.Reserved()); err != nil {
+	if err := reserve(m, &m.body, max(least, min(m.factor*bodyCopies*size, b.Capacity()/2+1))-m.body.Reserved()); err != nil {
 		return err
 	}
 	if m.reserved = size; size == maxRequestBytes {

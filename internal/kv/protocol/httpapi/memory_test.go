@@ -53,6 +53,30 @@ type budgetedBackend struct {
 
 func (b budgetedBackend) Budget() *budget.Budget { return b.budget }
 
+// onRead is a body that calls a function before each read.
+type onRead struct {
+	io.Reader
+	call func()
+}
+
+func (r onRead) Read(p []byte) (int, error) {
+	r.call()
+	return r.Reader.Read(p)
+}
+
+func TestShortElementsAreChargedForTheirParsedForm(t *testing.T) {
+	b := budget.New(1, func() uint64 { return 1 })
+	handler := httpapi.NewAPIServer(budgetedBackend{startCluster(t, 1, 1, 1)[0].Node, b}, nil).Handler
+	const elements = 4000
+	body, most := `{"type":"set","elements":[`+strings.Repeat(`{"name":"1"},`, elements)+`{"name":"2"}]}`, int64(0)
+	request := httptest.NewRequest(http.MethodPost, "/v1/elements/k", onRead{strings.NewReader(body), func() { most = max(most, b.Used()) }})
+	request.ContentLength = int64(len(body))
+	response := httptest.NewRecorder()
+	handler.ServeHTTP(response, request)
+	require.Equal(t, http.StatusOK, response.Code, response.Body)
+	require.Greater(t, most, int64(elements*300))
+}
+
 func TestBodiesAndRepliesStayWithinTheBudget(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()
