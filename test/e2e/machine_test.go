@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
@@ -67,7 +68,9 @@ func goneMachineSpecs() {
 			Expect(env.Kubectl(ctx, "taint", "node", worker, corev1.TaintNodeOutOfService+"-")).Error().NotTo(HaveOccurred())
 		}, NodeTimeout(time.Minute))
 		framework.Within(ctx, framework.VolumesMoved, func(g Gomega) { expectReplaced(g, doomed...) })
-		cluster.WaitRebalanced(ctx, framework.VolumeReplaced)
+		// Two machines are left for three replicas. That is the least severe finding, so it shows only once all of them are rebuilt.
+		cluster.WaitReason(ctx, framework.VolumeReplaced, v1alpha1.ConditionDegraded, health.ReplicasColocated)
+		cluster.WaitReason(ctx, framework.VolumeReplaced, v1alpha1.ConditionRebalanced, health.Balanced)
 		Expect(cluster.Pods(ctx)).NotTo(ContainElement(HaveField("Spec.NodeName", worker)))
 		cluster.expectKeys(ctx)
 	}, SpecTimeout(20*time.Minute))
