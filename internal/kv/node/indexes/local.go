@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
 	"github.com/ringkv/ringkv/internal/kv/search/index"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
@@ -25,6 +26,8 @@ type localIndexes struct {
 	workers      *workers
 	inheritances inheritances
 
+	// workingBytes is the node's at the last tick, less the growth of indexes since. They need it while a store is locked.
+	workingBytes  atomic.Int64
 	isReconciling atomic.Bool
 	isEmpty       atomic.Bool              // of stores
 	catalogs      [ring.Databases]*catalog // the last ones that were decoded; owned by reconcile
@@ -41,6 +44,7 @@ func newLocalIndexes(c *Config) *localIndexes {
 		l.catalogs[database] = &catalog{}
 	}
 	l.isEmpty.Store(true)
+	l.workingBytes.Store(capacity.MinWorkingBytes)
 	l.defined.Store(new([]*localIndex))
 	return l
 }
@@ -123,10 +127,12 @@ func (l *localIndexes) newIndex(partition uint32, st *state.Store, d *schema.Def
 	x := &localIndex{definition: d, source: st}
 	x.Index = index.New(index.Config{
 		Definition: d, Source: st, OnWork: func() { l.workers.wake(x) }, Inherited: l.inheritances.take(partition, d),
+		WorkingBytes: l.workingBytes.Load,
 		OnSplit: func(child uint32, h *index.Inheritance) {
 			l.inheritances.leave(child, d, h, l.config.Runtime.Clock.Monotonic())
 		},
 		OnResize: func(growth index.Memory) {
+			l.workingBytes.Add(-growth.Live)
 			st.Derived.Live.Add(growth.Live)
 			st.Derived.Garbage.Add(growth.Garbage)
 		},
@@ -172,6 +178,7 @@ func (s *indexedStore) dropUnwanted(since int64) (isClosed bool) {
 // tick starts reconcile, unless there is nothing to do.
 func (l *localIndexes) tick(now int64) {
 	l.inheritances.dropOlder(now - keepUnwanted.Nanoseconds())
+	l.workingBytes.Store(l.config.Memory.WorkingBytes())
 	hasIndexes := false
 	for _, r := range l.config.Replicas.All() {
 		r.State().TryView(func(st *store.Store) { hasIndexes = hasIndexes || definesIndexes(st) })

@@ -29,6 +29,8 @@ func (l *slowLedger) Usage() capacity.Usage {
 	return capacity.Usage{Limit: l.limit, Live: max(l.atTick, l.used())}
 }
 
+func (*slowLedger) WorkingBytes() int64 { return 1 << 40 }
+
 func TestBuildAsksForItsOwnCPU(t *testing.T) {
 	s, n, d := newSilentService(t)
 	st := store.New(1)

@@ -39,6 +39,7 @@ type silentNode struct {
 func (n *silentNode) Submit([]*command.Call)    { n.submitted <- struct{}{} }
 func (*silentNode) View() *router.View          { return nil }
 func (*silentNode) Get(uint32) *replica.Replica { return nil }
+func (*silentNode) WorkingBytes() int64         { return 1 << 40 }
 func (*silentNode) Usage() capacity.Usage       { return capacity.Usage{} }
 func (n *silentNode) Monotonic() int64          { return n.now.Load() }
 func (*silentNode) WallMillis() int64           { return 0 }

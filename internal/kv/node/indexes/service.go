@@ -42,6 +42,12 @@ type Router interface {
 	View() *router.View
 }
 
+// Memory reports the node's memory. capacity.Ledger implements it.
+type Memory interface {
+	Usage() capacity.Usage
+	WorkingBytes() int64
+}
+
 // Config holds the dependencies of a Service.
 type Config struct {
 	Runtime  *service.Runtime
@@ -49,7 +55,7 @@ type Config struct {
 	Router   Router
 	Replicas service.Replicas
 	Budget   *budget.Budget
-	Memory   interface{ Usage() capacity.Usage }
+	Memory   Memory
 	Status   func(context.Context) (*cluster.NodeStatus, error)
 	// NewPacer returns a function that sleeps for a multiple of the time worked.
 	NewPacer func(ratio int) (pause func())

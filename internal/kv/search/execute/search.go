@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"iter"
+	"math"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -120,12 +121,16 @@ func (r *run) loadOrder(of *row, rec *record.Record) (order []byte, ok bool, err
 		distance, ok := r.distance(r.Sort.Distance, of, rec)
 		return index.AppendNumber(nil, distance), ok, nil
 	}
-	var buf [1]record.Value
-	values, _, err := rec.AppendValues(buf[:0], r.Sort.Field)
-	if len(values) == 0 {
-		return nil, false, err
+	_, err = rec.EachValue(r.Sort.Field, math.MaxInt, func(v record.Value) error {
+		if !ok {
+			order, ok = index.AppendSortText(nil, r.Sort.Field, v.Text), true
+		}
+		return nil
+	})
+	if ok {
+		return order, true, nil
 	}
-	return index.AppendSortText(nil, r.Sort.Field, values[0].Text), true, nil
+	return nil, false, err
 }
 
 // orderOf returns the order of a request's results.

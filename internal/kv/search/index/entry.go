@@ -2,6 +2,7 @@ package index
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 
@@ -100,21 +101,22 @@ func decodePoint(term []byte) record.Point {
 // extractor makes the entries of an index. It is not safe for concurrent use.
 type extractor struct {
 	definition *schema.Definition
+	maxBytes   int // of the entry that is being made
 
 	// These are reused, so that most entries allocate nothing.
 	record  record.Record
 	entry   wire.Writer
 	term    []byte
-	values  []record.Value
 	numbers []float64
 }
 
 // maxKeptEntry is the capacity up to which an extractor reuses its buffers.
 const maxKeptEntry = 64 << 10
 
-// extract returns the entry of a key, without the hash fields that have expired at now. It is valid until the next call.
-func (e *extractor) extract(st *store.Store, key []byte, it store.Item, now int64) []byte {
-	e.entry.Buf = e.entry.Buf[:0]
+// extract returns the entry of a key, without the hash fields that have expired at now. It is valid until the next call. If it
+// would be longer than about maxBytes, fits is false.
+func (e *extractor) extract(st *store.Store, key []byte, it store.Item, now int64, maxBytes int) (entry []byte, fits bool) {
+	e.entry.Buf, e.maxBytes = e.entry.Buf[:0], maxBytes
 	if it.ExpireAt != 0 {
 		e.addNumber(expiryColumn, float64(it.ExpireAt))
 	}
@@ -123,20 +125,21 @@ func (e *extractor) extract(st *store.Store, key []byte, it store.Item, now int6
 	}
 	withoutFields := len(e.entry.Buf)
 	e.record.Open(st, key, it, now)
+	fits = true
 	for _, f := range e.definition.Fields {
 		if err := e.addField(f); err != nil {
+			fits = !errors.Is(err, record.ErrTooLarge)
 			e.entry.Buf = e.entry.Buf[:withoutFields]
 			e.add(failureColumn, fmt.Appendf(nil, "field %s: %v", arguments.Shown(f.Name), err))
 			break
 		}
 	}
-	e.record = record.Record{} // it and the values would keep parts of the store in memory
-	clear(e.values[:cap(e.values)])
-	entry := e.entry.Buf
+	e.record = record.Record{} // it would keep parts of the store in memory
+	entry = e.entry.Buf
 	if cap(entry) > maxKeptEntry {
 		*e = extractor{definition: e.definition}
 	}
-	return entry
+	return entry, fits
 }
 
 func (e *extractor) add(column int, term []byte) {
@@ -152,16 +155,22 @@ func (e *extractor) addBuilt(column int, term []byte) {
 
 func (e *extractor) addNumber(column int, n float64) { e.addBuilt(column, AppendNumber(e.term[:0], n)) }
 
+func (e *extractor) isFull() bool { return len(e.entry.Buf) > e.maxBytes }
+
 func (e *extractor) addField(f *schema.Field) (err error) {
 	count, isList := 0, false
 	if f.Type == schema.Vector {
 		err = e.record.EachVector(f, &e.numbers, func(v []float64) {
-			if count++; !f.NoIndex {
+			count++
+			if !f.NoIndex && !e.isFull() {
 				e.addBuilt(fieldColumn(f), f.Space.AppendCode(e.term[:0], v))
 			}
 		})
-	} else if e.values, isList, err = e.record.AppendValues(e.values[:0], f); err == nil {
-		count, err = len(e.values), e.addValues(f)
+	} else {
+		isList, err = e.record.EachValue(f, e.maxBytes, func(v record.Value) error {
+			count++
+			return e.addValue(f, v, count == 1)
+		})
 	}
 	if isList && f.Type == schema.Numeric {
 		e.addBuilt(listColumn(f), append(e.term[:0], markList))
@@ -169,27 +178,31 @@ func (e *extractor) addField(f *schema.Field) (err error) {
 	if count == 0 && f.IndexMissing {
 		e.addBuilt(markColumn, appendMark(e.term[:0], markMissing, f))
 	}
+	if err == nil && e.isFull() {
+		return record.ErrTooLarge
+	}
 	return err
 }
 
-func (e *extractor) addValues(f *schema.Field) error {
-	if f.Sortable && f.Type != schema.Numeric && len(e.values) > 0 {
-		e.addBuilt(sortColumn(f), AppendSortText(e.term[:0], f, e.values[0].Text))
+func (e *extractor) addValue(f *schema.Field, v record.Value, isFirst bool) error {
+	if e.isFull() {
+		return record.ErrTooLarge
 	}
-	for _, v := range e.values {
-		switch {
-		case f.Type == schema.Numeric:
-			e.addNumber(fieldColumn(f), v.Number)
-		case f.NoIndex:
-		case f.Type == schema.Geo:
-			p, err := record.ParsePoint(v.Text)
-			if err != nil {
-				return err
-			}
-			e.addBuilt(fieldColumn(f), AppendNumber(AppendNumber(e.term[:0], p.Latitude), p.Longitude))
-		default:
-			e.add(fieldColumn(f), v.Text)
+	if isFirst && f.Sortable && f.Type != schema.Numeric {
+		e.addBuilt(sortColumn(f), AppendSortText(e.term[:0], f, v.Text))
+	}
+	switch {
+	case f.Type == schema.Numeric:
+		e.addNumber(fieldColumn(f), v.Number)
+	case f.NoIndex:
+	case f.Type == schema.Geo:
+		p, err := record.ParsePoint(v.Text)
+		if err != nil {
+			return err
 		}
+		e.addBuilt(fieldColumn(f), AppendNumber(AppendNumber(e.term[:0], p.Latitude), p.Longitude))
+	default:
+		e.add(fieldColumn(f), v.Text)
 	}
 	return nil
 }

@@ -81,7 +81,11 @@ func (s *Sampling) extract(source Source, keys [][]byte) (entries []sampledEntry
 			clear(read)
 			for i, key := range batch {
 				if it, exists := st.Get(key); exists && it.Kind == s.Definition.Kind {
-					read[i] = s.keep(e.extract(st, key, it, 0))
+					entry, fits := e.extract(st, key, it, 0, ordinaryEntry)
+					read[i] = s.keep(entry)
+					if !fits {
+						read[i] = sampledEntry{expected: max(ordinaryEntry, st.ValueLen(key))}
+					}
 				}
 			}
 		})

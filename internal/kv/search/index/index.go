@@ -33,6 +33,8 @@ type Config struct {
 	OnWork   func()
 	// OnSplit, if it is set, receives what the index of a child partition can start from. It must not block either.
 	OnSplit func(child uint32, inherited *Inheritance)
+	// WorkingBytes, if it is set, returns the memory that indexing may take now. It is called with the store locked.
+	WorkingBytes func() int64
 	// Inherited is what the parent's OnSplit has received for this store's partition, or nil.
 	Inherited *Inheritance
 }
@@ -44,7 +46,8 @@ type Index struct {
 	mu        sync.Mutex // guards the fields below; it is taken after the store's lock
 	entries   *entries   // replaced when the index is emptied
 	extractor extractor
-	// pending holds the keys that have no entry yet, because making it would have held the store's lock for too long.
+	// pending holds the keys that have no entry yet, because making it would have held the store's lock for too long. A key is
+	// false if it lacked the memory. It is then not queued until the next query.
 	pending  map[string]bool
 	queue    []string // the pending keys in their order, and some that are no longer pending
 	scan     scan
@@ -117,17 +120,27 @@ func (x *Index) refresh(st *store.Store, key []byte, it store.Item) (size int) {
 	if len(x.pending) > 0 {
 		delete(x.pending, string(key))
 	}
-	var entry []byte
-	switch {
-	case !it.Exists() || it.Kind != x.config.Definition.Kind:
+	if !it.Exists() || it.Kind != x.config.Definition.Kind {
 		x.entries.remove(key)
-	case it.IsCold(), it.HasTrees() && st.Peek(func(st *store.Store) { entry = x.extractor.extract(st, key, it, 0) }) > 0:
-		x.postpone(key)
+		return 0
+	}
+	var entry []byte
+	isComplete := false
+	extract := func(st *store.Store) {
+		entry, isComplete = x.extractor.extract(st, key, it, 0, x.config.maxEntryBytes())
+	}
+	switch {
+	case it.IsCold():
 	case it.HasTrees():
-		x.entries.put(key, entry)
+		coldBytes := st.Peek(extract)
+		isComplete = isComplete && coldBytes == 0
 	default:
-		entry = x.extractor.extract(st, key, it, 0)
+		extract(st)
+	}
+	if isComplete {
 		x.entries.put(key, entry)
+	} else {
+		x.postpone(key)
 	}
 	return len(entry)
 }

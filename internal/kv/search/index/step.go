@@ -101,17 +101,30 @@ func (x *Index) addPending(mayScan bool) (isSettled bool, err error) {
 				continue
 			}
 			// After a miss, the other keys are still read, so that one fetch serves them all.
-			key := []byte(name)
-			if it, exists := st.Get(key); exists {
-				if entry := x.extractor.extract(st, key, it, 0); !st.Tiering.Missed() {
-					x.entries.put(key, entry)
-				}
-			}
-			if !st.Tiering.Missed() {
-				delete(x.pending, name)
-			}
+			x.addKey(st, name)
 		}
 	})
+}
+
+// addKey indexes a pending key, unless the store misses a cold value.
+func (x *Index) addKey(st *store.Store, name string) {
+	key := []byte(name)
+	var entry []byte
+	fits := true
+	it, exists := st.Get(key)
+	if exists {
+		entry, fits = x.extractor.extract(st, key, it, 0, x.config.maxEntryBytes())
+	}
+	switch {
+	case st.Tiering.Missed():
+	case !fits:
+		x.pending[name] = false
+	case exists:
+		x.entries.put(key, entry)
+		delete(x.pending, name)
+	default:
+		delete(x.pending, name)
+	}
 }
 
 // skips reports whether the index is known to have a key already.

@@ -43,6 +43,8 @@ type View struct {
 	captured   snapshot
 	parts      []*part
 	unsettled  [][]byte // keys whose entries the view must make itself
+	// maxEntryBytes limits each of those entries.
+	maxEntryBytes int
 
 	source Source
 	frozen *store.Store // nil if values come from source, which must still be at stamp for their keys
@@ -110,7 +112,11 @@ func (x *Index) capture(v *View, st *store.Store) error {
 	v.stamp, v.slots, v.captured = st.Stamps.Now(), st.Slots.Range(), x.entries.snapshot()
 	for _, key := range slices.Sorted(maps.Keys(x.pending)) {
 		v.unsettled = append(v.unsettled, []byte(key))
+		if !x.pending[key] { // there may be room for it now
+			x.postpone([]byte(key))
+		}
 	}
+	v.maxEntryBytes = x.config.maxEntryBytes()
 	return nil
 }
 
@@ -194,11 +200,15 @@ func (v *View) settle() error {
 		if r.Open(st, v.unsettled[i], it, v.Now); it.Expired(v.Now) || r.IsEmpty() {
 			return nil
 		}
-		if entry := e.extract(st, v.unsettled[i], it, v.Now); !st.Tiering.Missed() {
-			es.put(v.unsettled[i], entry)
-			return v.grow(expectedSize(entry))
+		entry, fits := e.extract(st, v.unsettled[i], it, v.Now, v.maxEntryBytes)
+		if st.Tiering.Missed() {
+			return nil
 		}
-		return nil
+		if !fits {
+			return errTooLarge(v.unsettled[i])
+		}
+		es.put(v.unsettled[i], entry)
+		return v.grow(expectedSize(entry))
 	})
 	if err != nil {
 		return err

@@ -3,11 +3,13 @@ package record
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"iter"
 
 	"github.com/ringkv/ringkv/internal/kv/search/arguments"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
+	"github.com/ringkv/ringkv/internal/kv/search/vector"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -46,46 +48,65 @@ type Value struct {
 	Number float64
 }
 
-// AppendValues appends what the record has for a field that is not a vector. A path may match several values, and an array stands for its
-// elements; isList reports either. The error says why a value does not fit the field's type.
-func (r *Record) AppendValues(dst []Value, f *schema.Field) (_ []Value, isList bool, _ error) {
+// ErrTooLarge is the error for a string that is longer than the caller allows.
+var ErrTooLarge = errors.New("the value is too large")
+
+// EachValue calls visit with what the record has for a field that is not a vector, and stops at its first error. A path may match several
+// values, and an array stands for its elements; isList reports either. A string of more than maxBytes gives ErrTooLarge, without being
+// copied. Any other error says why a value does not fit the field's type.
+func (r *Record) EachValue(f *schema.Field, maxBytes int, visit func(Value) error) (isList bool, _ error) {
 	if r.text == nil {
 		v := r.hashField(f.Identifier, f.Type == schema.Numeric)
-		if v.Kind == String && f.Type == schema.Numeric {
-			return dst, false, fmt.Errorf("'%s' is not a number", arguments.Shown(v.Text))
+		switch {
+		case v.Kind == Missing:
+			return false, nil
+		case v.Kind == String && f.Type == schema.Numeric:
+			return false, fmt.Errorf("'%s' is not a number", arguments.Shown(v.Text))
+		case len(v.Text) > maxBytes:
+			return false, ErrTooLarge
 		}
-		if v.Kind != Missing {
-			dst = append(dst, v)
-		}
-		return dst, false, nil
+		return false, visit(v)
 	}
 	matches, err := document.NewSearch(r.text).Find(f.Path)
-	add := func(v document.Value) {
+	if err != nil {
+		return false, err
+	}
+	for v := range elements(&matches) {
 		switch t := v.Type(); {
 		case t == document.Null:
 		case t.IsNumber() && f.Type == schema.Numeric:
-			dst = append(dst, Value{Kind: Number, Number: v.Number().Float})
+			err = visit(Value{Kind: Number, Number: v.Number().Float})
+		case t == document.String && r.text.Len() > maxBytes && v.Size() > maxBytes:
+			err = ErrTooLarge
 		case t == document.String && f.Type != schema.Numeric:
-			dst = append(dst, Value{Kind: String, Text: v.Content()})
+			err = visit(Value{Kind: String, Text: v.Content()})
 		case t == document.Boolean && f.Type == schema.Tag:
-			dst = append(dst, Value{Kind: String, Text: v.AppendTo(nil)})
+			err = visit(Value{Kind: String, Text: v.AppendTo(nil)})
 		default:
 			err = fmt.Errorf("a %s field cannot hold a JSON %s", f.Type, t)
 		}
+		if err != nil {
+			return false, err
+		}
 	}
-	eachElement(&matches, add)
-	return dst, matches.Len() > 1 || (matches.Len() == 1 && matches.First().Type() == document.Array), err
+	return matches.Len() > 1 || (matches.Len() == 1 && matches.First().Type() == document.Array), nil
 }
 
-// eachElement calls visit with the matches of a path, and with the elements in place of an array.
-func eachElement(matches *document.Matches, visit func(document.Value)) {
-	for match := range matches.All() {
-		if match.Type() != document.Array {
-			visit(match)
-			continue
-		}
-		for element := range match.Entries() {
-			visit(element)
+// elements iterates over the matches of a path, with the elements in place of an array.
+func elements(matches *document.Matches) iter.Seq[document.Value] {
+	return func(yield func(document.Value) bool) {
+		for match := range matches.All() {
+			if match.Type() != document.Array {
+				if !yield(match) {
+					return
+				}
+				continue
+			}
+			for element := range match.Entries() {
+				if !yield(element) {
+					return
+				}
+			}
 		}
 	}
 }
@@ -140,6 +161,9 @@ func appendNumbers(dst []float64, array document.Value) ([]float64, error) {
 	for element := range array.Entries() {
 		if !element.Type().IsNumber() {
 			return dst, fmt.Errorf("a vector cannot hold a JSON %s", element.Type())
+		}
+		if len(dst) == vector.MaxDimensions {
+			return dst, fmt.Errorf("a vector has at most %d elements", vector.MaxDimensions)
 		}
 		dst = append(dst, element.Number().Float)
 	}

@@ -3,6 +3,7 @@ package record_test
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -46,18 +47,17 @@ func show(v record.Value) string {
 // indexed returns what an index gets for a field, or the error.
 func indexed(r *record.Record, f *schema.Field) string {
 	var shown []string
-	var values []record.Value
 	var err error
 	if f.Type == schema.Vector {
 		err = r.EachVector(f, new([]float64), func(v []float64) { shown = append(shown, fmt.Sprint(v)) })
 	} else {
-		values, _, err = r.AppendValues(nil, f)
+		_, err = r.EachValue(f, math.MaxInt, func(v record.Value) error {
+			shown = append(shown, show(v))
+			return nil
+		})
 	}
 	if err != nil {
 		return err.Error()
-	}
-	for _, v := range values {
-		shown = append(shown, show(v))
 	}
 	return fmt.Sprint(shown)
 }

@@ -64,7 +64,9 @@ func (r *Record) Visit(s *Selector, visit func(Value)) error {
 		return err
 	}
 	matches, err := document.NewSearch(r.text).Find(*s.path)
-	eachElement(&matches, func(v document.Value) { visit(valueOf(v)) })
+	for v := range elements(&matches) {
+		visit(valueOf(v))
+	}
 	return err
 }
 
