@@ -6,6 +6,7 @@
 //	( a# b )   the words as often as a node accepts, with a running number in place of #
 //	COUNT#     the number of those repetitions
 //	DUMPED     the reply to DUMP k
+//	PACKED     a payload of DUMP with a compressed string of the size of BIG
 //	· and ¶    a space and a line break within a word
 //	;          separates the commands of a pipeline
 //
@@ -13,11 +14,14 @@
 package extremes
 
 import (
+	"encoding/binary"
 	"iter"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 )
 
 const (
@@ -44,7 +48,7 @@ func (c Case) Consumes() bool { return strings.HasPrefix(string(c), "!") }
 
 // IsScalable reports whether the scale affects the case.
 func (c Case) IsScalable() bool {
-	return strings.Contains(string(c), "BIG") || strings.Contains(string(c), " ( ")
+	return strings.Contains(string(c), "BIG") || strings.Contains(string(c), "PACKED") || strings.Contains(string(c), " ( ")
 }
 
 // NeedsDump reports whether the case uses DUMPED.
@@ -57,7 +61,11 @@ func (c Case) Commands(scale float64, dump string) (commands [][]string) {
 	if strings.Contains(string(c), "BIG") {
 		big = letters(int(scale * (maxValueBytes - 64))) // leaves room for the rest of its word
 	}
-	expand := strings.NewReplacer("BIG", big, "COUNT#", strconv.Itoa(repeats), "DUMPED", dump, "·", " ", "¶", "\n").Replace
+	packed := ""
+	if strings.Contains(string(c), "PACKED") {
+		packed = CompressedPayload("\x00", "", int(scale*(maxValueBytes-64)), "")
+	}
+	expand := strings.NewReplacer("BIG", big, "PACKED", packed, "COUNT#", strconv.Itoa(repeats), "DUMPED", dump, "·", " ", "¶", "\n").Replace
 	var expanded []string
 	for len(words) > 0 {
 		if words[0] != "(" {
@@ -85,6 +93,21 @@ func letters(n int) string {
 		b[i] = 'a' + b[i]%26
 	}
 	return string(b)
+}
+
+// CompressedPayload returns a payload of DUMP that has an RDB string between head and tail. The string is compressed as well as LZF can,
+// and consists of a prefix of up to 31 bytes and n times the letter a.
+func CompressedPayload(head, prefix string, n int, tail string) string {
+	const shortestRun, longestRun = 9, 264
+	data := append([]byte{byte(len(prefix))}, prefix+"a"...)
+	rest := n - 1
+	for ; rest >= longestRun; rest -= longestRun {
+		data = append(data, 0xe0, longestRun-shortestRun, 0)
+	}
+	data = append(data, strings.Repeat("\x00a", rest)...)
+	payload := binary.BigEndian.AppendUint32([]byte(head+"\xc3\x80"), uint32(len(data)))
+	payload = binary.BigEndian.AppendUint32(append(payload, 0x80), uint32(len(prefix)+n))
+	return string(rdb.End(slices.Concat(payload, data, []byte(tail)), 0))
 }
 
 func appendRepeated(dst, words []string, from, to int) []string {

@@ -13,7 +13,7 @@ const (
 func Scenarios() []Scenario {
 	return []Scenario{
 		{"arguments", lines(), nearlyFull, largeArguments},
-		{"half-full", lines(), 96 * mib, []Case{"SET d BIG", "RPUSH d ( # )", `JSON.SET d $ "BIG"`, "MSET ( d# 1 )"}},
+		{"half-full", lines(), 96 * mib, []Case{"SET d BIG", "RPUSH d ( # )", `JSON.SET d $ "BIG"`, "MSET ( d# 1 )", "RESTORE d 0 PACKED"}},
 		{"string", lines("SETRANGE k 67108800 x", "SETRANGE a 11000 x", "SETRANGE b 5000000 x"), nearlyFull, stringCases},
 		{"keys", batches("MSET", "key:# 1", elements, batch), nearlyFull, keyCases},
 		{"list", batches("RPUSH k", "#", elements, batch), nearlyFull, listCases},
@@ -22,18 +22,21 @@ func Scenarios() []Scenario {
 		{"zset", batches("ZADD k", "# m#", elements, batch), nearlyFull, sortedSetCases},
 		{"geo", batches("GEOADD k", "1.# 2.# m#", elements/2, batch), nearlyFull, geoCases},
 		{"stream", concat(lines("XGROUP CREATE k g 0 MKSTREAM"), batches("", addEntries, 100, 1)), nearlyFull, streamCases},
+		{"groups", concat(batches("", addEntries, 5, 1), batches("", "XGROUP CREATE k g# 0", 30, 1)), nearlyFull, groupCases},
+		{"repeats", lines(repeatData...), nearlyFull, repeatCases},
 		{"elements", batches("RPUSH k", "#"+strings.Repeat("x", 20*mib), 2, 1), nearlyFull, largeElementCases},
 		{"matches", lines(matchesData...), 64 * mib, matchCases},
 		{"document", concat(lines("JSON.SET k $ []"), batches("JSON.ARRAPPEND k $", item, 600_000, batch)), nearlyFull, documentCases},
 		{"bloom", concat(lines("BF.RESERVE k 0.001 25000000"), batches("BF.MADD k", "#", 500_000, batch)), nearlyFull, bloomCases},
 		{"search", concat(lines(createIndex), batches("", addHashes, 50, 1)), nearlyFull, searchCases},
+		{"indexed", lines(indexedData...), nearlyFull, indexedCases},
 		{"scripts", lines(), nearlyFull, scriptCases},
 	}
 }
 
 var largeArguments = []Case{
 	"SET d BIG", "SET BIG 1 ; DEL BIG", "SETNX d BIG", "SETEX d 100 BIG", "PSETEX d 100000 BIG", "GETSET d BIG", "APPEND d BIG",
-	"DELIFEQ d BIG",
+	"DELIFEQ d BIG", "RESTORE d 0 PACKED", "EVAL redis.call('restore','d',0,ARGV[1]) 1 d PACKED",
 	"MSET ( d # )", "MSETNX ( d # )", "MSETEX COUNT# ( d # )", "MGET ( # )", "DEL ( # )", "UNLINK ( # )", "EXISTS ( # )", "TOUCH ( # )",
 	"SETRANGE d 67108863 x", "SETBIT d 536870911 1", "BITFIELD d ( INCRBY u8 0 1 )", "BITFIELD_RO d ( GET u8 # )", "BITOP OR d ( # )",
 	"LPUSH d BIG", "LPUSH d ( # )", "RPUSH d ( # )", "HSET d ( # 1 )", "HMSET d f BIG", "HSETNX d BIG 1",
@@ -118,6 +121,27 @@ var streamCases = []Case{
 	"XDEL k ( 4# )", "XGROUP DELCONSUMER k g b", "XGROUP DESTROY k g", "XTRIM k MAXLEN 1",
 }
 
+var readAllGroups = Case(strings.Join(appendRepeated(nil, []string{"XREADGROUP GROUP g# c STREAMS k > ;"}, 0, 30), " "))
+
+var groupCases = []Case{
+	"MULTI ; " + readAllGroups + " EXEC", "!" + readAllGroups + " PING",
+	"!EVAL for·i=0,29·do·redis.call('xreadgroup','group','g'..i,'c','streams','k','>')·end 1 k",
+}
+
+// repeatData has values of a size that any node can return once.
+var repeatData = func(value Case) []Case {
+	return []Case{
+		"SET s " + value, "HSET h f " + value, "XGROUP CREATE x g 0 MKSTREAM", "XADD x 1 f " + value, "XREADGROUP GROUP g c STREAMS x >",
+	}
+}(Case(strings.Repeat("x", mib)))
+
+var repeatCases = []Case{
+	"HGETEX h PERSIST FIELDS COUNT# ( f )", "HGETDEL h FIELDS COUNT# ( f )", "XREADGROUP GROUP g c STREAMS ( x ) ( 0 )", "XCLAIM x g c 0 ( 1 )",
+	Case("MULTI ; " + strings.Repeat("COPY s d ; GETDEL d ; ", 200) + "EXEC"),
+	"MULTI ; " + Case(strings.Repeat(string(script("redis.call('publish','c',string.rep('x',2e6))"))+" ; ", 100)) + "EXEC",
+	script("local t={} for i=1,300 do t[i]='f' end redis.call('hgetex','h','fields',300,unpack(t))"),
+}
+
 var largeElementCases = []Case{
 	"LINDEX k 0", "LRANGE k 0 -1", "DUMP k", "SORT_RO k ALPHA", "LINSERT k BEFORE none 1", "RPUSH k 1 ; RPOP k", "LMOVE k k LEFT RIGHT",
 	"RPOPLPUSH k k", "BLMOVE k k LEFT RIGHT 1", "BRPOPLPUSH k k 1", "!BRPOP k 1", "!LSET k 0 BIG", "!LMOVE k d LEFT LEFT",
@@ -176,6 +200,24 @@ var searchCases = []Case{
 	"FT.SEARCH i * RETURN COUNT# ( text )", "FT.AGGREGATE i * LOAD *", "FT.AGGREGATE i * LOAD * WITHCURSOR", "FT.TAGVALS i t",
 	"FT.AGGREGATE i * GROUPBY 1 @t REDUCE COUNT 0 AS c SORTBY 2 @c DESC LIMIT 0 5", "FT.CURSOR READ i 1 COUNT 1000000",
 	"FT.CREATE j SCHEMA ( # TAG )", "FT.ALTER i SCHEMA ADD ( # TAG )", "FT.ALIASADD BIG i", "FT.ALIASUPDATE BIG i", "FT.DROPINDEX i DD",
+}
+
+// indexedData has keys whose indexed fields grow to any size, and an index that covers only those with the prefix in:.
+var indexedData = []Case{
+	"FT.CREATE j ON JSON PREFIX 1 in: SCHEMA $[*] AS n NUMERIC", "FT.CREATE h PREFIX 1 in: SCHEMA f TEXT",
+	"FT.CREATE v ON JSON PREFIX 1 in:huge SCHEMA $[0] AS v VECTOR FLAT 6 TYPE FLOAT32 DIM 4 DISTANCE_METRIC L2",
+	"JSON.SET huge $ [" + arrayOf(4*maxMatches, "1") + "]", Case("HSET words f " + numbers(maxMatches, "·")),
+	Case("JSON.SET fitting $ [" + numbers(200_000, ",") + "]"), Case("HSET fewer f " + numbers(300_000, "·")),
+}
+
+func numbers(n int, separator string) string {
+	return strings.Join(appendRepeated(nil, []string{"#"}, 0, n), separator)
+}
+
+var indexedCases = []Case{
+	"RENAME fitting in:fitting ; FT.SEARCH j * NOCONTENT", "RENAME fewer in:fewer ; FT.SEARCH h * NOCONTENT",
+	Case(strings.Join(appendRepeated(nil, []string{"FT.CREATE m# PREFIX 1 many SCHEMA f TEXT ;"}, 0, 30), " ") + " RENAME in:fewer many"),
+	"RENAME huge in:huge ; FT.SEARCH j * NOCONTENT", "RENAME words in:words ; FT.SEARCH h * NOCONTENT",
 }
 
 var scriptCases = []Case{

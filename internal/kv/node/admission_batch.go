@@ -32,15 +32,19 @@ type batchAdmission struct {
 	scripts int64 // size of those that a growth limit applies to, with their meteredGrowth
 	// pending is what the writes in flight and the admitted ones may add to keys that a later write copies.
 	pending int64
+
+	loads  coldLoads
+	loaded int64 // by the admitted writes
 }
 
 // Admit implements replica.Gate.
 func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) replica.Admission {
 	b := batchAdmission{admission: a, replica: r, partition: r.Partition()}
-	writes, b.result.Refused = a.refuseCostly(r, writes)
+	writes, refused, lasting := a.refuseCostly(r, writes)
+	b.result.Refused = refused
 	if a.spill != nil {
 		var cold []*replica.Request
-		writes, cold = a.refuseLargeColdWrites(r, writes)
+		writes, cold, b.loads = a.refuseLargeColdWrites(r, writes)
 		b.result.Refused = append(b.result.Refused, cold...)
 	}
 	mayAppend := !a.volume.logLimitReached() && !a.ledger.IsSpillBehind()
@@ -50,6 +54,9 @@ func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) replica
 	if limit := &b.result.Growth; b.scripts > 0 && limit.Bytes == 0 {
 		share := a.ledger.ReserveShare(a.clock.Monotonic(), b.partition)
 		limit.Bytes, b.result.Bytes = minScriptGrowth+b.scripts+share, b.result.Bytes+share
+	}
+	if len(b.result.Admitted) > 0 {
+		b.result.Bytes += lasting
 	}
 	a.countProposed(r, b.logged)
 	a.countWaits(&b.result)
@@ -132,7 +139,11 @@ func (b *batchAdmission) meteredGrowth(c *command.Call, d capacity.Demand) int64
 
 // admitAll admits the whole batch if it is ordinary and all nodes have ample room, and reports whether it did.
 func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
-	var logged, scripts, bytes, copies int64
+	if b.loads.total > maxBatchLoad {
+		return false
+	}
+	var logged, scripts, copies int64
+	bytes := b.loads.total
 	for _, req := range writes {
 		size := int64(batch.CommandSize(req.Call.Args))
 		if logged += size; size >= capacity.LargeEntry || b.volume.isDownToReserve(size) || req.Delay.Deferrals > 0 || storesArguments(req) {
@@ -178,7 +189,10 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 		decides := req.Call.Spec.Step == command.StepDecide || req.Call.Spec.Step == command.StepCommit
 		// Deletes take log space too, so they also wait for the snapshot. They are admitted when they are overdue.
 		needsSnapshot := !mayAppend && !decides && !req.Delay.Urgency(b.now).Overdue
-		if (len(result.Waiting) > 0 || needsSnapshot) && (req.Call.Spec.Flags&command.Priority == 0 || b.isBulkStep(req.Call)) {
+		load := b.loads.byWrite[req]
+		loadsTooMuch := load > 0 && b.loaded > 0 && b.loaded+load > maxBatchLoad
+		mustWait := len(result.Waiting) > 0 || needsSnapshot || loadsTooMuch
+		if mustWait && (req.Call.Spec.Flags&command.Priority == 0 || b.isBulkStep(req.Call)) {
 			result.Waiting = append(result.Waiting, req)
 			continue
 		}
@@ -199,6 +213,7 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 			result.Refused = append(result.Refused, req)
 		default:
 			result.Admitted, b.logged = append(result.Admitted, req), b.logged+size
+			b.loaded += load
 			if isLimited(req.Call) {
 				if b.scripts += size; v.IsFarOverLimit() {
 					limit = noGrowth
@@ -264,6 +279,7 @@ func (b *batchAdmission) reserve(req *replica.Request) (v capacity.Verdict, limi
 		b.result.Bytes += b.pending
 	}
 	d := demandOf(b.partition, b.replica.State(), req.Call)
+	d.Growth = max(d.Growth, b.loads.byWrite[req])
 	if req.Delay.Deferrals > 0 && b.scripts == 0 && isLimited(req.Call) {
 		// The room is about to grow, so the limit cannot be final. The script has one attempt, and then waits for the room.
 		u := req.Delay.Urgency(b.now)

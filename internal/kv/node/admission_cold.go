@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -13,14 +14,14 @@ import (
 const coldPopShare, minColdPopBytes = 8, 8 << 20
 
 // refuseLargeColdWrites removes the writes that return or copy too much cold data, and sets their errors. It reuses the slice.
-func (a *admission) refuseLargeColdWrites(r *replica.Replica, writes []*replica.Request) (others, refused []*replica.Request) {
+func (a *admission) refuseLargeColdWrites(r *replica.Replica, writes []*replica.Request) (others, refused []*replica.Request, l coldLoads) {
 	limit := a.ledger.Usage().Limit
 	if limit == 0 {
-		return writes, nil
+		return writes, nil, l
 	}
 	others = writes[:0]
 	r.State().View(func(st *store.Store) {
-		check := coldCheck{a, r.Partition(), st, max(limit/coldPopShare, minColdPopBytes), st.Tiering.ColdBytes()}
+		check := coldCheck{a, r.Partition(), st, max(limit/coldPopShare, minColdPopBytes), st.Tiering.ColdBytes(), &l}
 		for _, req := range writes {
 			if refusal := check.refusal(req); refusal == "" {
 				others = append(others, req)
@@ -31,7 +32,7 @@ func (a *admission) refuseLargeColdWrites(r *replica.Replica, writes []*replica.
 			}
 		}
 	})
-	return others, refused
+	return others, refused, l
 }
 
 // coldCheck is the state of refuseLargeColdWrites.
@@ -41,11 +42,23 @@ type coldCheck struct {
 	store     *store.Store
 	popLimit  int64
 	cold      int64 // of the partition, with the copies so far
+	loads     *coldLoads
 }
 
 // refusal returns the error reply for a write, or "". A copy shares its source's files, but needs its own space in a new replica.
 func (c *coldCheck) refusal(req *replica.Request) string {
-	if !c.store.Tiering.HasColdLeaves() || req.Call.Spec.Step != command.NoStep || req.MayHaveExecuted() {
+	if !c.store.Tiering.HasCold() || req.Call.Spec.Step != command.NoStep {
+		return ""
+	}
+	load := req.Call.ColdValueBytes(c.store)
+	if load > capacity.MinWorkingBytes && mayBeRefused(req) {
+		v := c.ledger.CheckWorking(c.clock.Monotonic(), c.partition, load, 0)
+		if v.Outcome != capacity.Admit {
+			return c.message(v)
+		}
+	}
+	c.loads.add(req, load)
+	if !c.store.Tiering.HasColdLeaves() || req.MayHaveExecuted() {
 		return ""
 	}
 	if bytes := req.Call.ColdPopBytes(c.store); bytes > c.popLimit {
@@ -59,4 +72,24 @@ func (c *coldCheck) refusal(req *replica.Request) string {
 		c.cold += bytes
 	}
 	return ""
+}
+
+// maxBatchLoad limits the cold values that the writes of one log entry load. A replica holds them all while it applies the entry.
+const maxBatchLoad = 4 << 20
+
+// coldLoads has the command.Call.ColdValueBytes of the writes in a batch. The values stay in memory, so they count as growth.
+type coldLoads struct {
+	byWrite map[*replica.Request]int64
+	total   int64
+}
+
+func (l *coldLoads) add(req *replica.Request, bytes int64) {
+	if bytes == 0 {
+		return
+	}
+	if l.byWrite == nil {
+		l.byWrite = map[*replica.Request]int64{}
+	}
+	l.byWrite[req] = bytes
+	l.total += bytes
 }

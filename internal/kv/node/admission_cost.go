@@ -8,18 +8,19 @@ import (
 )
 
 // refuseCostly removes the writes that would take too long, or for which a replica lacks the working memory. Once such a write was in the
-// log, it would kill every replica, and again after each restart.
-func (a *admission) refuseCostly(r *replica.Replica, writes []*replica.Request) (others, refused []*replica.Request) {
+// log, it would kill every replica, and again after each restart. reserved is the Cost.Lasting of the others.
+func (a *admission) refuseCostly(r *replica.Replica, writes []*replica.Request) (others, refused []*replica.Request, reserved int64) {
 	// In a larger pod, copies of the largest values always fit, and ordinary writes need no lookup.
 	spare := a.spareBytes.Load()
 	countsValues := spare > 0 && spare < 2*command.MaxValueBytes
 	others = writes[:0]
 	for _, req := range writes {
-		refusal := ""
+		lasting, refusal := int64(0), ""
 		if mayBeRefused(req) {
-			refusal = a.costRefusal(r, req.Call, countsValues)
+			lasting, refusal = a.admitCost(r, req.Call, countsValues)
 		}
 		if refusal == "" {
+			reserved += lasting
 			others = append(others, req)
 			continue
 		}
@@ -27,7 +28,7 @@ func (a *admission) refuseCostly(r *replica.Replica, writes []*replica.Request) 
 		req.Call.Out.Error(refusal)
 		refused = append(refused, req)
 	}
-	return others, refused
+	return others, refused, reserved
 }
 
 // mayBeRefused reports whether a write comes from a client, and has not been executed.
@@ -38,24 +39,27 @@ func mayBeRefused(req *replica.Request) bool {
 	return isFromClient && isNew && s.Step == command.NoStep && s.Flags&command.Priority == 0 && !s.IsLoggedRead()
 }
 
-// costRefusal returns the error reply for a write, or "".
-func (a *admission) costRefusal(r *replica.Replica, c *command.Call, countsValues bool) string {
+// admitCost returns the bytes that it has reserved for a write, or else its error reply.
+func (a *admission) admitCost(r *replica.Replica, c *command.Call, countsValues bool) (reserved int64, refusal string) {
 	var cost command.Cost
 	if c.HasCost() || (countsValues && c.MayCopyValues()) {
 		cost = costOf(r, c, countsValues)
 	}
 	if cost.Refusal != "" || a.spareBytes.Load() == 0 {
-		return cost.Refusal
+		return 0, cost.Refusal
 	}
-	bytes := cost.Memory + c.RequestMemory()
-	if bytes <= capacity.MinWorkingBytes {
-		return ""
+	var v capacity.Verdict
+	bytes := cost.Memory + cost.Lasting + c.RequestMemory()
+	if bytes > capacity.MinWorkingBytes {
+		v = a.ledger.CheckWorking(a.clock.Monotonic(), r.Partition(), bytes, demandOf(r.Partition(), r.State(), c).Growth)
 	}
-	v := a.ledger.CheckWorking(a.clock.Monotonic(), r.Partition(), bytes, demandOf(r.Partition(), r.State(), c).Growth)
-	if v.Outcome == capacity.Admit {
-		return ""
+	if v.Outcome == capacity.Admit && cost.Lasting > 0 {
+		v = a.ledger.ReserveLasting(a.clock.Monotonic(), r.Partition(), cost.Lasting)
 	}
-	return a.message(v)
+	if v.Outcome != capacity.Admit {
+		return 0, a.message(v)
+	}
+	return cost.Lasting, ""
 }
 
 func costOf(r *replica.Replica, c *command.Call, countsValues bool) (cost command.Cost) {

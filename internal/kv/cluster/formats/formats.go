@@ -139,7 +139,7 @@ const (
 	BorrowedTimes = 8
 	// BoundedWork gives a JSON command one limit for all its work, and limits the memory of its filters. Before, each path and document has
 	// a limit of its own. It also limits the work of glob patterns, and applies command.Cost to the commands of scripts.
-	// It counts the tables that a script is still decoding toward its memory.
+	// It counts the tables that a script is still decoding toward its memory, and its messages toward the growth limit.
 	BoundedWork = 8
 	// NumberedReports changes nothing in the log. A primary that writes it reads only the numbered reports of its standby.
 	NumberedReports = 8

@@ -19,7 +19,7 @@ func (t *Table) Apply(c *Context, args [][]byte, r *Reply) error {
 	c.Table, c.hasRead, c.Published, c.growth.deferred = t, false, false, false
 	from, stored := len(r.Buf), c.Store.Bytes()
 	switch {
-	case c.growth.limited && spec.IsDeferrable(args):
+	case c.growth.limited && spec.isDeferrable(args, c.batchFormat()):
 		c.executeDeferrable(spec, args, r)
 	case spec.Name == "sort": // it is a read unless it has STORE, and then its reply is short
 		c.ExecuteWithin(spec, args, r)

@@ -49,6 +49,35 @@ func (s *Spec) IgnoresValues(args [][]byte) bool {
 	return s.ignoresValues
 }
 
+// ColdValueBytes returns the size of the cold values that a write names and has to load. It leaves out scripts, whose keys may only be
+// deleted, and the leaves of large collections. The caller must hold the store's read lock.
+func (c *Call) ColdValueBytes(st *store.Store) (sum int64) {
+	var seen map[string]bool
+	add := func(s *Spec, args [][]byte) {
+		if !s.IsWrite() || s.WhenFull != nil || s.IgnoresValues(args) {
+			return
+		}
+		s.AnyKey(args, func(key []byte) bool {
+			it, _ := st.Head(key)
+			if !it.IsCold() || seen[string(key)] {
+				return false
+			}
+			if seen == nil {
+				seen = map[string]bool{}
+			}
+			seen[string(key)] = true
+			sum += int64(it.Len())
+			return false
+		})
+	}
+	if c.Spec.Program == nil {
+		add(c.Spec, c.Args)
+	} else {
+		c.Spec.forEachCommand(c.Args, add)
+	}
+	return sum
+}
+
 // popCount returns the count argument of a pop, or 0 if the command has none.
 func (s *Spec) popCount(args [][]byte) int64 {
 	switch s.Name {

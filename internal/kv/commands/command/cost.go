@@ -14,6 +14,8 @@ import (
 type Cost struct {
 	// Memory is the bytes that the call needs only while it runs, besides its arguments and its Growth.
 	Memory int64
+	// Lasting is the data that a call adds although it works on a full node, such as the pending entries of a consumer group.
+	Lasting int64
 	// Refusal, if it is set, is the error for a call that would take too long.
 	Refusal string
 }
@@ -127,8 +129,11 @@ func CostOfReply(st *store.Store, key []byte, count, limit int64) Cost {
 	if count <= fewElements {
 		return Cost{}
 	}
-	return Cost{Memory: replyGrowth * min(ElementBytes(st, key, count), limit)}
+	return CostOfReplyBytes(min(ElementBytes(st, key, count), limit))
 }
+
+// CostOfReplyBytes returns the Cost of a write whose reply has that size.
+func CostOfReplyBytes(bytes int64) Cost { return Cost{Memory: replyGrowth * bytes} }
 
 // withCost returns the Run function of a read that first checks and reserves its cost.
 func (s *Spec) withCost() func(*Context, [][]byte, *Reply) {
@@ -195,7 +200,7 @@ func (c *Call) Cost(st *store.Store, countsValues bool) (most Cost) {
 		if countsValues && s.IsWrite() && s.WhenFull == nil && !s.replacesValues(args) { // a script checks its own commands
 			cost.Memory += s.copiedBytes(st, args)
 		}
-		most = Cost{Memory: max(most.Memory, cost.Memory), Refusal: cost.Refusal}
+		most = Cost{Memory: max(most.Memory, cost.Memory), Lasting: most.Lasting + cost.Lasting, Refusal: cost.Refusal}
 	}
 	if c.Spec.Program == nil {
 		add(c.Spec, c.Args)

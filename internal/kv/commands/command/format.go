@@ -1,6 +1,10 @@
 package command
 
-import "github.com/ringkv/ringkv/internal/kv/cluster/formats"
+import (
+	"cmp"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+)
 
 // NeededFormat returns the lowest batch format, at least 1, that may contain the command with these arguments. For a
 // read, it determines which versions can serve it. The arity must have been checked.
@@ -28,3 +32,6 @@ func (s *Spec) LoggedFormat(args [][]byte, allowed int) int {
 // an older version rejected for that option, and they must fail in the same way when they are replayed. A nil context allows
 // everything.
 func (c *Context) Allows(format int) bool { return c == nil || c.Format == 0 || c.Format >= format }
+
+// batchFormat returns the format whose rules apply to the context's commands.
+func (c *Context) batchFormat() int { return cmp.Or(c.Format, formats.Latest) }

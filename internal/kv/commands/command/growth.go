@@ -22,9 +22,10 @@ func (c *Call) Growth(st *store.Store) (sum int64) {
 	copies := c.CopiesData()
 	var added map[string]int64   // by key: what earlier commands add, which a later one may copy
 	var reached map[string]int64 // by key: the growth that is already in sum
+	var popped map[string]bool   // the keys in added that a pop may have emptied
 	var allocated allocations
 	if copies {
-		added = map[string]int64{}
+		added, popped = map[string]int64{}, map[string]bool{}
 	}
 	c.Spec.forEachCommand(c.Args, func(s *Spec, args [][]byte) {
 		growth := allocated.growth(st, s, args)
@@ -38,6 +39,10 @@ func (c *Call) Growth(st *store.Store) (sum int64) {
 				}
 				return false
 			})
+			if popped[string(target)] {
+				added[string(target)] = 0
+				delete(popped, string(target))
+			}
 			growth = max(0, growth-added[string(target)])
 			added[string(target)] += growth
 			sum += growth
@@ -49,6 +54,15 @@ func (c *Call) Growth(st *store.Store) (sum int64) {
 			key, _ := s.Length(st, args)
 			growth = max(0, growth-reached[string(key)])
 			reached[string(key)] += growth
+		case s.IsWrite() && s.HasKeys() && s.isPop():
+			// The reply to a pop is never discarded, so what it takes of the transaction's own data stays, and can be added again.
+			s.AnyKey(args, func(key []byte) bool {
+				if copies {
+					popped[string(key)] = true
+				}
+				delete(reached, string(key))
+				return false
+			})
 		case len(reached) > 0 && s.IsWrite() && (len(s.KeySpecs) != 1 || s.WhenFull != nil):
 			clear(reached) // RENAME or a script may move a value away
 		}
@@ -95,7 +109,7 @@ func (s *Spec) CopiesData() bool { return s.Length != nil && len(s.KeySpecs) > 1
 func (c *Call) MayGrow() bool {
 	s := c.Spec
 	if s.Multiplies != nil {
-		return s.Multiplies(c.Args)
+		return s.Multiplies(c.Args, formats.Latest)
 	}
 	return s.Length != nil || s.Program != nil && s.Flags&DenyOOM != 0
 }

@@ -102,39 +102,45 @@ func (c *Context) IsDeferred() bool { return c.growth.deferred }
 
 // IsDeferrable reports whether a GrowthLimit applies to a call: it is a script or a write that MayMultiply, or a transaction with one that
 // can be rolled back as a whole. Commands without keys may change metadata, which a rollback does not restore.
-func (s *Spec) IsDeferrable(args [][]byte) bool {
+func (s *Spec) IsDeferrable(args [][]byte) bool { return s.isDeferrable(args, formats.Latest) }
+
+func (s *Spec) isDeferrable(args [][]byte, format int) bool {
 	if s.Program == nil {
-		return s.WhenFull != nil || s.MayMultiply(args)
+		return s.WhenFull != nil || s.mayMultiply(args, format)
 	}
 	if s != execGrowing && s != tentativeSpecs[execGrowing] {
 		return false
 	}
 	limited, reversible := false, true
 	s.forEachCommand(args, func(s *Spec, args [][]byte) {
-		limited, reversible = limited || s.IsDeferrable(args), reversible && (s.HasKeys() || !s.IsWrite())
+		limited, reversible = limited || s.isDeferrable(args, format), reversible && (s.HasKeys() || !s.IsWrite())
 	})
 	return limited && reversible
 }
 
 // MayMultiply reports whether Spec.Multiplies holds for a call, or for a command of its program.
-func (s *Spec) MayMultiply(args [][]byte) bool {
+func (s *Spec) MayMultiply(args [][]byte) bool { return s.mayMultiply(args, formats.Latest) }
+
+func (s *Spec) mayMultiply(args [][]byte, format int) bool {
 	if s.Program == nil {
-		return s.Multiplies != nil && s.Multiplies(args)
+		return s.Multiplies != nil && s.Multiplies(args, format)
 	}
 	found := false
-	s.forEachCommand(args, func(s *Spec, args [][]byte) { found = found || s.MayMultiply(args) })
+	s.forEachCommand(args, func(s *Spec, args [][]byte) { found = found || s.mayMultiply(args, format) })
 	return found
 }
 
 // IsMetered reports whether all commands of a deferrable call count toward the GrowthLimit, and not only its scripts. That is so if the
 // leader cannot estimate them: the call MayMultiply, or it may copy what one of its scripts has written.
-func (s *Spec) IsMetered(args [][]byte) bool {
+func (s *Spec) IsMetered(args [][]byte) bool { return s.isMetered(args, formats.Latest) }
+
+func (s *Spec) isMetered(args [][]byte, format int) bool {
 	if s.Program == nil {
-		return s.MayMultiply(args)
+		return s.mayMultiply(args, format)
 	}
 	metered, afterScript := false, false
 	s.forEachCommand(args, func(s *Spec, args [][]byte) {
-		metered = metered || s.MayMultiply(args) || afterScript && s.CopiesData()
+		metered = metered || s.mayMultiply(args, format) || (afterScript && s.CopiesData())
 		afterScript = afterScript || s.WhenFull != nil && s.NeededFormat(args) >= formats.MeteredCopies
 	})
 	return metered
@@ -161,7 +167,8 @@ func (c *Context) executeDeferrable(spec *Spec, args [][]byte, r *Reply) {
 		c.Store.Begin()
 	}
 	lookups, mark := c.Lookups, r.Mark()
-	g.enforced, g.metered, g.stopped = true, spec.IsMetered(args), false
+	g.enforced, g.stopped = true, false
+	g.metered = spec.isMetered(args, c.batchFormat())
 	if c.Execute(spec, args, r); g.stopped {
 		r.Rewind(mark)
 		r.Error(c.ExceedGrowth())

@@ -54,7 +54,8 @@ type Spec struct {
 	LegacyLength func(st *store.Store, args [][]byte) (key []byte, length int64)
 	// Multiplies is set along with Length for a write that can add its arguments at many places of a value. It reports whether a call
 	// may do so; any other has no Growth. Earlier writes can raise the number of places at will, so a GrowthLimit applies to the call.
-	Multiplies func(args [][]byte) bool
+	// That can decide whether a write runs, so the answer for a batch format must not change.
+	Multiplies func(args [][]byte, format int) bool
 	// Allocation is set along with Length for a write that allocates the value of its first key piece by piece. Length cannot know which
 	// pieces the call needs after earlier writes, so Call.Growth uses these bounds instead: bytes for this call, and limit for all
 	// such calls on the key together. It is called with the store's lock held.

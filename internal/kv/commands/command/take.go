@@ -51,10 +51,12 @@ func runTake(c *Context, args [][]byte, r *Reply) {
 	}
 	inner, _ := program.Next(nil)
 	r.Proto = inner[0][0] // every replica builds the reply in the client's protocol version
-	c.Execute(c.Table.Executable(inner[1:]), inner[1:], r)
+	spec, stored := c.Table.Executable(inner[1:]), c.Store.Bytes()
+	c.Execute(spec, inner[1:], r)
 	if !r.IsError() && !r.IsNull() {
 		c.Served = append(c.Served, binary.LittleEndian.Uint64(args[1]))
 	}
+	c.limitWriteReply(spec, inner[1:], r, 0, stored)
 }
 
 // IsNull reports whether the reply is a null value or a null array.

@@ -2,6 +2,7 @@ package command_test
 
 import (
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,6 +64,38 @@ func TestRepliesToWritesStayWithinTheBudget(t *testing.T) {
 		}
 	}
 	require.Equal(t, ":43\r\n", applyCall(t, st, callOfLine("INCR n", 2)), "each script was executed")
+}
+
+func TestRepliesToWokenClientsStayWithinTheBudget(t *testing.T) {
+	st, b := storeWithLargeValues(t), fullNodeBudget()
+	for id := range uint64(40) {
+		c := chargedTo(b, callOfLine("BLMOVE l l LEFT LEFT 0", 2))
+		ctx := &command.Context{Store: st, Partitions: 1}
+		require.NoError(t, catalog.Commands.Apply(ctx, command.TakeArgs(id, c), &c.Out))
+		require.Equal(t, []uint64{id}, ctx.Served)
+	}
+	require.LessOrEqual(t, b.Used(), b.Capacity()*9/8)
+}
+
+func TestWritesCountEveryRepetitionOfALargeValueInTheirReply(t *testing.T) {
+	st := storeWithLargeValues(t)
+	for _, line := range []string{
+		"HGETEX h PERSIST FIELDS 20" + strings.Repeat(" f", 20), "HGETDEL h FIELDS 20" + strings.Repeat(" f", 20),
+		"XREADGROUP GROUP g c STREAMS" + strings.Repeat(" x", 20) + strings.Repeat(" 0", 20), "XCLAIM x g c 0" + strings.Repeat(" 1", 20),
+		"XREADGROUP GROUP g c CLAIM 0 STREAMS" + strings.Repeat(" x", 20) + strings.Repeat(" >", 20),
+	} {
+		require.GreaterOrEqual(t, callOfLine(line, 2).Cost(st, false).Memory, int64(60<<20), "%.40s", line)
+	}
+	require.Greater(t, callOfLine("XAUTOCLAIM x g c 0 0", 2).Cost(st, false).Memory, int64(3<<20))
+	require.Zero(t, callOfLine("XREADGROUP GROUP g c STREAMS x >", 2).Cost(st, false))
+}
+
+func TestDataThatATransactionPopsCountsEachTimeItIsAdded(t *testing.T) {
+	st := storeWithLargeValues(t)
+	for _, adds := range []string{"COPY s d", "BITOP NOT d s", "SETRANGE d 1100000 x"} {
+		c := callOfTransaction(t, slices.Repeat([]string{adds, "GETDEL d"}, 20)...)
+		require.Greater(t, c.Growth(st), int64(19<<20), adds)
+	}
 }
 
 func TestALongTransactionDiscardsRepliesBeforeItsBufferGrows(t *testing.T) {

@@ -298,7 +298,7 @@ func (f *File) readPart() (*Entry, error) {
 	f.retainFrom = f.at()
 	n := 0
 	for ; f.remaining > 0 && !f.bad && f.at()-f.retainFrom < partBytes; f.remaining-- {
-		f.skipElement()
+		f.entry.MaxStringLen = max(f.entry.MaxStringLen, f.skipElement(f.entry.Type, f.layout))
 		n++
 	}
 	f.entry.More = f.remaining > 0
@@ -315,24 +315,25 @@ func (f *File) endValue(head []byte) (*Entry, error) {
 	return &f.entry, nil
 }
 
-// skipElement skips one element or pack of a counted value.
-func (f *File) skipElement() {
-	if f.entry.Type == typeHashTTL || f.entry.Type == typeListListpacks {
-		f.skipLengths(1)
+// skipElement skips one element or pack of a counted value, and returns the length of its longest string.
+func (r *reader) skipElement(id byte, f layout) (longest uint64) {
+	if id == typeHashTTL || id == typeListListpacks {
+		r.skipLengths(1)
 	}
-	f.entry.MaxStringLen = max(f.entry.MaxStringLen, f.skipString())
-	if f.layout.pack != unpacked {
-		return
+	longest = r.skipString()
+	if f.pack != unpacked {
+		return longest
 	}
-	switch f.layout.kind {
+	switch f.kind {
 	case store.Hash:
-		f.entry.MaxStringLen = max(f.entry.MaxStringLen, f.skipString())
+		longest = max(longest, r.skipString())
 	case store.SortedSet:
-		f.score(f.entry.Type)
+		r.score(id)
 	}
-	if f.entry.Type == typeHashValkey {
-		f.take(8)
+	if id == typeHashValkey {
+		r.take(8)
 	}
+	return longest
 }
 
 func (r *reader) skipLengths(n int) {
@@ -351,9 +352,7 @@ func (r *reader) skipString() (length uint64) {
 	case int32Bit:
 		r.take(4)
 	case lzf:
-		compressed := r.length(r.byte())
-		length = r.length(r.byte())
-		r.take(compressed)
+		_, length = r.compressed()
 	default:
 		length = r.length(first)
 		r.take(length)
@@ -399,21 +398,8 @@ func (e *Entry) SetPayload(payload []byte) {
 		return
 	}
 	// Measure strings without decompressing them, because decompression fails for oversized strings.
-	rest := File{reader: reader{rest: e.Value}, layout: f, entry: Entry{Type: id}}
-	if id == typeHashTTL || id == typeHashTTLListpack {
-		rest.take(8)
-	}
-	switch {
-	case e.Kind == store.Stream:
-		e.MaxStringLen = rest.skipStreamPacks()
-	case f.hasCount:
-		for n := rest.number(); n > 0 && !rest.bad; n-- {
-			rest.skipElement()
-		}
-		e.MaxStringLen = rest.entry.MaxStringLen
-	default:
-		e.MaxStringLen = rest.skipString()
-	}
+	rest := reader{rest: e.Value}
+	e.MaxStringLen = rest.skipElements(id, f)
 }
 
 // IsEmpty reports whether the entry is a collection without elements. Old servers wrote such keys, and newer ones skip them.

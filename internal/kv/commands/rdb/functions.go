@@ -28,3 +28,15 @@ func ReadLibraries(payload []byte) (codes [][]byte, ok bool) {
 	}
 	return codes, !r.bad
 }
+
+// DecompressLibraries returns a payload with the same libraries and without compression, or nil if it has none or is malformed.
+func DecompressLibraries(payload []byte) []byte {
+	if LibraryConversionBytes(payload) == 0 || !VerifyChecksum(payload) {
+		return nil
+	}
+	codes, ok := ReadLibraries(payload)
+	if !ok {
+		return nil
+	}
+	return AppendLibraries(nil, codes)
+}

@@ -130,6 +130,8 @@ func TestReadRedisPayloads(t *testing.T) {
 			words = append(words, word)
 		}
 		require.Equal(t, test.want, strings.Join(words, " "), test.name)
+		decompressed := map[string]int64{"Redis 7.2 compressed list": 99, "Redis 8 large hash with field expiry": 70}
+		require.Equal(t, decompressed[test.name], DecompressedBytes([]byte(test.payload)), test.name)
 	}
 }
 
@@ -141,6 +143,7 @@ func FuzzRead(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
+		decompressed := DecompressedBytes(body)
 		elements, ok := all(body)
 		if !ok {
 			return
@@ -149,6 +152,7 @@ func FuzzRead(f *testing.F) {
 		require.True(t, ok)
 		for _, e := range elements {
 			require.LessOrEqual(t, max(len(e.Name), len(e.Value)), command.MaxValueBytes)
+			require.LessOrEqual(t, int64(len(e.Name)), int64(len(body))+decompressed+2*maxIntDigits+1, "a stream ID has two numbers")
 		}
 		again, ok := all(rewrite(t, kind, body, elements))
 		require.True(t, ok)

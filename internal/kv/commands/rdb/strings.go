@@ -61,6 +61,9 @@ type reader struct {
 	bad  bool
 	// budget is the number of bytes that decompression may still produce.
 	budget uint64
+	// With isMeasuring, compressed strings are read as nil. In any case, expanded is the sum of their lengths so far.
+	isMeasuring bool
+	expanded    uint64
 	// refill, if set, tries to extend rest to at least n bytes.
 	refill func(n uint64)
 }
@@ -132,8 +135,10 @@ func (r *reader) string(buf []byte) []byte {
 			number = int64(int32(binary.LittleEndian.Uint32(b)))
 		}
 	case lzf:
-		compressed, length := r.length(r.byte()), r.length(r.byte())
-		in := r.take(compressed)
+		in, length := r.compressed()
+		if r.isMeasuring {
+			return nil
+		}
 		if r.bad || length > min(command.MaxValueBytes, r.budget) {
 			r.bad = true
 			return nil
@@ -146,6 +151,15 @@ func (r *reader) string(buf []byte) []byte {
 		return r.take(r.length(first))
 	}
 	return strconv.AppendInt(buf[:0], number, 10)
+}
+
+// compressed reads what follows the first byte of a compressed string.
+func (r *reader) compressed() (in []byte, length uint64) {
+	size := r.number()
+	length = r.number()
+	in = r.take(size)
+	r.expanded += min(length, maxDecompressedBytes)
+	return in, length
 }
 
 // maxIntDigits is the maximum length of a decimal int64, including the sign.

@@ -215,7 +215,7 @@ func (e *Entry) HasRedis8State() bool {
 	if e.Kind != store.Stream || e.Type < typeStream4 || e.Value == nil {
 		return false
 	}
-	r := &reader{rest: e.Value, budget: maxDecompressedBytes}
+	r := &reader{rest: e.Value, isMeasuring: true}
 	r.skipStreamPacks()
 	return r.skipStreamState(e.Type)
 }

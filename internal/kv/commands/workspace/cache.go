@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -209,11 +210,20 @@ func (x *execution) reserve(more int64) { x.reserveGrowing(more, 0) }
 func (x *execution) reserveGrowing(more, growth int64) {
 	inline := x.inlineBytes()
 	copies, growth := logCopies*(inline+x.log.blockBytes)+(x.log.bytes-inline)+x.log.stringBytes, x.log.growth+growth
-	data := x.Cache.bytes + x.all.nameBytes + x.store.Bytes() + copies + more
+	data := x.Cache.bytes + x.all.nameBytes + x.store.Bytes() + x.messageBytes + copies + more
 	if !x.Cluster.Reserve(Memory{Data: data, Script: x.scriptBytes, Growth: growth, Replicated: copies + growth}) {
 		x.stop(ErrNoMemory)
 	}
 	x.reserved = x.store.Bytes() + more
+}
+
+func (x *execution) reserveMessages(messages []command.Message) {
+	for _, m := range messages {
+		x.messageBytes += int64(len(m.Channel) + len(m.Text))
+	}
+	if len(messages) > 0 {
+		x.reserve(0)
+	}
 }
 
 // ReserveWork implements lua.Budget. Unlike a write in a partition, a script in a workspace can start again when there is memory.

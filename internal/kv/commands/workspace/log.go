@@ -49,8 +49,10 @@ func (x *execution) Run(c *command.Context, spec *command.Spec, args [][]byte, r
 	switch {
 	case isScript(spec):
 		x.script = scriptStart{entries: len(x.log.entries), keys: len(x.keys), flushed: x.all.flushed}
+		published := len(c.Messages)
 		spec.Run(c, args, r)
 		x.scriptBytes = 0
+		x.reserveMessages(c.Messages[published:])
 		return
 	case spec.Flags&command.PubSub != 0, isDatabaseWrapper(spec) && spec.IsWrite(): // the wrapped command returns here
 		spec.Run(c, args, r)

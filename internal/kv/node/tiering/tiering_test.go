@@ -528,6 +528,39 @@ func TestPopOfMoreColdDataThanFitsInMemoryIsRefused(t *testing.T) {
 	require.Equal(t, fmt.Sprintf(":%d\r\n", count-100), n.Do("LLEN", "list"))
 }
 
+func TestOneEntryLoadsOnlyAFewColdValues(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, nodetest.Options{Configure: func(n *nodetest.Node) {
+		tiered(n)
+		n.Options.MemoryLimit, n.Options.HeapLimit = 16<<20, 19<<20
+	}})[0]
+	const count = 32
+	for i := range count {
+		require.Equal(t, ":1000001\r\n", n.Do("SETRANGE", key(i), "1000000", "x"))
+	}
+	spill(t, n)
+	appendTo := func(i int) []string { return []string{"APPEND", key(i), "y"} }
+
+	var tx command.Transaction
+	for i := range count {
+		c := n.NewCall(appendTo(i)...)
+		tx.Add(c.Spec, c.Args, 2)
+	}
+	spec, args := tx.Command(nil)
+	all := command.NewCall(spec, args, 2)
+	n.Node.Submit([]*command.Call{all})
+	require.Contains(t, fixture.Reply(t, all), "OOM the command needs about 30.5 MiB")
+
+	entries := func() uint64 {
+		status, err := n.Node.Status(t.Context())
+		require.NoError(t, err)
+		return status.Replicas[0].AppliedIndex
+	}
+	before := entries()
+	each(t, n, count, appendTo, func(int) string { return ":1000002\r\n" })
+	fixture.WaitFor(t, "an entry for every four values", func() bool { return entries()-before >= count/4 })
+}
+
 func TestCollectionLargerThanMemoryMovesToAnotherPartition(t *testing.T) {
 	n := start(t, 1, 2)[0]
 	const count = 3 * memoryLimit / valueBytes

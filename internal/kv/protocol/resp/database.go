@@ -38,7 +38,7 @@ func (c *conn) currentDatabase() int {
 // translate converts an authorized command into the command that the backend executes in the client's database. If that
 // is impossible, it sets c.rejection and returns nil. A nil spec is passed through.
 func (c *conn) translate(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
-	if spec == nil || (spec == restoreSpec && !c.convertPayload(args)) {
+	if spec == nil || !c.convertPayload(spec, args) {
 		return nil, args
 	}
 	layout, database := c.server.options.Backend.Layout(), c.currentDatabase()

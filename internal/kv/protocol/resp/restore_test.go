@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/test/extremes"
 )
 
 // documentPayload returns what DUMP returns for a document in an encoding of Redis.
@@ -41,5 +42,19 @@ func TestAConvertedDocumentCountsTowardTheLimits(t *testing.T) {
 	require.Contains(t, p.ask(c, "RESTORE", "fits", "0", controls(mib/4)), "+OK")
 	require.Contains(t, p.ask(c, "RESTORE", "k", "0", controls(3*mib)), "-OOM")
 	require.Contains(t, p.ask(c, "RESTORE", "k", "0", controls(4*mib)), "as text")
+	b.requireReleased(t)
+}
+
+func TestPayloadsAreDecompressedWithinTheBudget(t *testing.T) {
+	const cborDocument, library = "\x07\x81\x45\xe2\x52\x38\xdf\x91\x2c\x04\x05", "\xf5"
+	document := func(n int) string {
+		return extremes.CompressedPayload(cborDocument, string(binary.BigEndian.AppendUint32([]byte{0x7a}, uint32(n))), n, "\x00")
+	}
+	b, address := startWithBudget(t, Options{})
+	p, c := pair{t: t}, dial(t, address)
+	require.Contains(t, p.ask(c, "RESTORE", "fits", "0", document(1000)), "+OK")
+	require.Contains(t, p.ask(c, "RESTORE", "k", "0", document(4*mib)), "-OOM")
+	require.Contains(t, p.ask(c, "FUNCTION", "RESTORE", extremes.CompressedPayload(library, "#!lua name=l\n--", 1000, "")), "No functions")
+	require.Contains(t, p.ask(c, "FUNCTION", "RESTORE", extremes.CompressedPayload(library, "#!lua name=l\n--", 60*mib, "")), "-OOM")
 	b.requireReleased(t)
 }

@@ -1,13 +1,16 @@
 package documents_test
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/batch"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/documents"
@@ -272,6 +275,24 @@ func TestOnlyPathsWithSeveralMatchesMultiply(t *testing.T) {
 			call := callOf(catalogtest.Args(fmt.Sprintf(format, path)), 2)
 			require.Equal(t, want, call.Spec.MayMultiply(call.Args), "%s", call.Args)
 		}
+	}
+}
+
+// A path that is too costly to check counts as plural, which meters its transaction. An old entry must apply as it did when it first ran.
+func TestAnInvalidPathMetersNoTransactionInOldLogEntries(t *testing.T) {
+	path := `$[?(@=~"` + strings.Repeat(`\\pL`, 100) + `")]]`
+	for format, isDeferred := range map[int]bool{formats.BoundedWork - 1: false, formats.BoundedWork: true} {
+		var tx command.Transaction
+		for _, line := range []string{"JSON.SET k " + path + " 1", "SETRANGE s 200000 x"} {
+			call := callOf(bytes.Fields([]byte(line)), 2)
+			tx.Add(call.Spec, call.Args, 2)
+		}
+		_, args := tx.Command(nil)
+		c := catalogtest.NewContext()
+		c.Format = format
+		c.LimitGrowth(command.GrowthLimit{Bytes: 100_000})
+		require.NoError(t, catalog.Commands.Apply(c, args, new(command.Reply)))
+		require.Equal(t, isDeferred, c.IsDeferred(), "format %d", format)
 	}
 }
 

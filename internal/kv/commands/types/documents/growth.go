@@ -3,6 +3,7 @@ package documents
 import (
 	"bytes"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
@@ -24,15 +25,24 @@ func mayBePlural(spelling []byte) bool {
 	return bytes.ContainsAny(spelling, "*,:?") || bytes.Contains(spelling, []byte(".."))
 }
 
-func pathMultiplies(args [][]byte) bool {
-	return mayBePlural(args[2]) && new(document.PathClassifier).IsPlural(args[2])
+// isPlural reports whether a path counts as valid and plural in a batch format.
+func isPlural(spelling []byte, format int, paths *document.PathClassifier) bool {
+	if format < formats.BoundedWork {
+		_, ok := pluralPath(spelling, nil)
+		return ok
+	}
+	return mayBePlural(spelling) && paths.IsPlural(spelling)
+}
+
+func pathMultiplies(args [][]byte, format int) bool {
+	return isPlural(args[2], format, new(document.PathClassifier))
 }
 
 // anyPathMultiplies is for the triples of JSON.MSET.
-func anyPathMultiplies(args [][]byte) bool {
+func anyPathMultiplies(args [][]byte, format int) bool {
 	var paths document.PathClassifier
 	for ; len(args) > 3; args = args[3:] {
-		if mayBePlural(args[2]) && paths.IsPlural(args[2]) {
+		if isPlural(args[2], format, &paths) {
 			return true
 		}
 	}

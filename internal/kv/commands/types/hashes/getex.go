@@ -6,6 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // HGETDEL key FIELDS numfields field [field ...]
@@ -36,6 +37,18 @@ func canReply(h *keyspace.Hash, names [][]byte, r *command.Reply) bool {
 	}
 	r.Buf = r.Buf[:from]
 	return true
+}
+
+// valuesCost is the Spec.Cost of a write that returns the values of fields, each as often as it is named. An option counts as a field.
+func valuesCost(st *store.Store, args [][]byte) command.Cost {
+	c := &command.Context{Store: st}
+	h, ok := c.Hash(args[1], new(command.Reply))
+	bytes := int64(0)
+	for i := 4; ok && i < len(args); i++ {
+		f, _ := h.Get(args[i])
+		bytes += int64(len(f.Value))
+	}
+	return command.CostOfReplyBytes(min(bytes, command.MaxReplyBytes))
 }
 
 // HGETEX key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST]

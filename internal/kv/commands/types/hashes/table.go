@@ -226,7 +226,7 @@ var Commands = []*command.Spec{
 		Name: "hgetdel", Arity: -5, Format: format, Group: "hash",
 		Flags: writeFlags, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyDelete),
-		Run:      getDel,
+		Run:      getDel, Cost: valuesCost,
 		Docs: command.Docs{
 			Syntax: "key " + fieldsSyntax,
 			Since:  "8.0.0", Complexity: "O(N) for N fields",
@@ -240,7 +240,7 @@ var Commands = []*command.Spec{
 		KeySpecs: []command.KeySpec{
 			{Flags: command.KeyRW | command.KeyAccess | command.KeyUpdate, Begin: 1, Step: 1, Notes: "RW and UPDATE because it changes the TTL"},
 		},
-		Run: getEx,
+		Run: getEx, Cost: valuesCost,
 		Docs: command.Docs{
 			Syntax: "key [" + expirySyntax + " | PERSIST] " + fieldsSyntax,
 			Since:  "8.0.0", Complexity: "O(N) for N fields",

@@ -95,7 +95,15 @@ func restore(c *command.Context, args [][]byte, r *command.Reply) {
 	r.OK()
 }
 
+func restoreCost(_ *store.Store, args [][]byte) command.Cost {
+	return command.Cost{Memory: rdb.WorkingBytes(args[3])}
+}
+
 func restoreLength(st *store.Store, args [][]byte) (key []byte, length int64) {
+	decompressed := rdb.DecompressedBytes(args[3])
+	if decompressed > 0 { // an exact answer would take the memory that the estimate is to protect
+		return args[1], int64(len(args[3])) + decompressed
+	}
 	converted, _ := rdb.ConvertPayload(args[3])
 	if converted != nil {
 		return args[1], int64(len(converted))

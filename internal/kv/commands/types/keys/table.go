@@ -219,6 +219,7 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.DenyOOM, Category: command.CategoryKeyspace | command.CategoryDangerous, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyOW | command.KeyUpdate),
 		Run:      restore, Length: restoreLength, LegacyLength: legacyRestoreLength, OptionFormat: restoreFormat,
+		Cost: restoreCost,
 		Docs: command.Docs{
 			Syntax: "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
 			Since:  "2.6.0", Complexity: "O(N) for a value of N bytes",

@@ -26,6 +26,7 @@ type execution struct {
 	wrote       bool   // a write has been executed
 	needsRetry  bool   // the script needs a key or server that is unavailable here
 	grown       int64  // bytes that its commands may have added
+	lasting     int64  // the sum of their Cost.Lasting
 	nameBuf     []byte // scratch buffer for stored key names
 
 	limits      Limits

@@ -154,9 +154,10 @@ func (x *execution) checkCost(spec *command.Spec, args [][]byte) string {
 	if spec.IsWrite() {
 		cost.Memory += spec.StringBytes(x.c.Store, args)
 	}
-	if cost.Memory > max(2*x.limits.memoryBytes()-minWorkingBytes, minWorkingBytes) {
+	if cost.Memory+cost.Lasting+x.lasting > max(2*x.limits.memoryBytes()-minWorkingBytes, minWorkingBytes) {
 		return errWorkingMemory
 	}
+	x.lasting += cost.Lasting
 	return ""
 }
 

@@ -139,6 +139,10 @@ func (x *execution) publish(m command.Message, r *command.Reply) {
 		r.Error(fmt.Sprintf("ERR a script can publish at most %d MiB: split the messages across several scripts", limit>>20))
 		return
 	}
+	if !x.chargeMessage(size) {
+		r.Error(x.oomReply())
+		return
+	}
 	x.published += size
 	switch {
 	case !x.c.Allows(formats.ScriptReplies) || x.machine.DiscardsReply():
@@ -151,4 +155,20 @@ func (x *execution) publish(m command.Message, r *command.Reply) {
 		return
 	}
 	x.c.Publish(m)
+}
+
+// freeMessageBytes is what a script may publish like any small command.
+const freeMessageBytes = 1 << 10
+
+// chargeMessage counts a message as growth, and reports whether it fits. Replicas hold the messages of all scripts of a log entry until
+// its end, and only the entry's growth limit bounds that sum.
+func (x *execution) chargeMessage(size int64) bool {
+	_, isLimited := x.c.GrowthLeft()
+	charged := min(size, x.published+size-freeMessageBytes)
+	if !isLimited || charged <= 0 || !x.c.Allows(formats.BoundedWork) {
+		return true
+	}
+	x.grown += charged
+	x.outOfMemory = x.outOfMemory || x.grown-x.replaced.bytes > x.allowedGrowth()
+	return !x.outOfMemory
 }

@@ -118,6 +118,19 @@ func TestValuesThatAScriptReplacesAgainAreNotAddedData(t *testing.T) {
 	}
 }
 
+func TestMessagesCountTowardTheLimitExceptInOldLogEntries(t *testing.T) {
+	for format, deferred := range map[int]bool{7: false, 8: true} {
+		ctx := &command.Context{Store: store.New(1), Partitions: 1, Format: format}
+		ctx.CountReceivers = func(command.Message) int64 { return 0 }
+		ctx.LimitGrowth(command.GrowthLimit{Bytes: 100_000})
+		for i := range 2 {
+			c := limited(format, "EVAL", "redis.call('PUBLISH', 'c', string.rep('x', 6e4))", "0")
+			require.NoError(t, catalog.Commands.Apply(ctx, c.Args, &c.Out))
+			require.Equal(t, deferred && i == 1, ctx.IsDeferred(), "format %d", format)
+		}
+	}
+}
+
 func TestCopiesAfterAScriptCountTowardTheLimitExceptInOldLogEntries(t *testing.T) {
 	for format, deferred := range map[int]bool{6: false, 7: true} {
 		var tx command.Transaction

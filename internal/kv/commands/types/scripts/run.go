@@ -126,6 +126,8 @@ func (x *execution) run(p program, env *lua.Env, r *command.Reply) {
 		if x.grown > freeGrowth/4 {
 			c.AddGrown(x.grown)
 		}
+	case x.published > 0 && c.Allows(formats.BoundedWork):
+		c.UseGrowth(x.grown)
 	}
 	if !x.needsRetry {
 		r.Denials.Merge(x.denials)

@@ -136,6 +136,9 @@ func (o *claimOptions) assign(
 	}
 }
 
+// defaultClaimCount is the COUNT of XAUTOCLAIM without that option.
+const defaultClaimCount = 100
+
 // maxClaimCount is the largest COUNT that Redis accepts.
 const maxClaimCount = math.MaxInt64 / 16
 
@@ -149,7 +152,7 @@ func xAutoClaim(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	x, count := claimOptions{minIdle: idle, deliveryTime: c.Now, deliveryCount: -1}, int64(100)
+	x, count := claimOptions{minIdle: idle, deliveryTime: c.Now, deliveryCount: -1}, int64(defaultClaimCount)
 	for options := args[6:]; len(options) > 0; options = options[1:] {
 		switch {
 		case len(options) > 1 && command.Is(options[0], "COUNT"):

@@ -236,6 +236,7 @@ var Commands = []*command.Spec{
 		Flags: command.Write | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      xClaim, StoresArguments: hasLongConsumerName,
+		Cost: claimCost,
 		Docs: command.Docs{
 			Syntax: "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] " +
 				"[LASTID lastid]",
