@@ -136,7 +136,8 @@ var repeatData = func(value Case) []Case {
 }(Case(strings.Repeat("x", mib)))
 
 var repeatCases = []Case{
-	"HGETEX h PERSIST FIELDS COUNT# ( f )", "HGETDEL h FIELDS COUNT# ( f )", "XREADGROUP GROUP g c STREAMS ( x ) ( 0 )", "XCLAIM x g c 0 ( 1 )",
+	"HGETEX h PERSIST FIELDS COUNT# ( f )", "HGETDEL h FIELDS COUNT# ( f )", "XREADGROUP GROUP g c STREAMS ( x ) ( 0 )",
+	"XCLAIM x g c 0 ( 1 )",
 	Case("MULTI ; " + strings.Repeat("COPY s d ; GETDEL d ; ", 200) + "EXEC"),
 	"MULTI ; " + Case(strings.Repeat(string(script("redis.call('publish','c',string.rep('x',2e6))"))+" ; ", 100)) + "EXEC",
 	script("local t={} for i=1,300 do t[i]='f' end redis.call('hgetex','h','fields',300,unpack(t))"),

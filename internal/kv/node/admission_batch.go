@@ -139,11 +139,11 @@ func (b *batchAdmission) meteredGrowth(c *command.Call, d capacity.Demand) int64
 
 // admitAll admits the whole batch if it is ordinary and all nodes have ample room, and reports whether it did.
 func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
-	if b.loads.total > maxBatchLoad {
+	if b.loads.total.All > maxBatchLoad {
 		return false
 	}
 	var logged, scripts, copies int64
-	bytes := b.loads.total
+	bytes := b.loads.total.Cold
 	for _, req := range writes {
 		size := int64(batch.CommandSize(req.Call.Args))
 		if logged += size; size >= capacity.LargeEntry || b.volume.isDownToReserve(size) || req.Delay.Deferrals > 0 || storesArguments(req) {
@@ -189,7 +189,7 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 		decides := req.Call.Spec.Step == command.StepDecide || req.Call.Spec.Step == command.StepCommit
 		// Deletes take log space too, so they also wait for the snapshot. They are admitted when they are overdue.
 		needsSnapshot := !mayAppend && !decides && !req.Delay.Urgency(b.now).Overdue
-		load := b.loads.byWrite[req]
+		load := b.loads.byWrite[req].All
 		loadsTooMuch := load > 0 && b.loaded > 0 && b.loaded+load > maxBatchLoad
 		mustWait := len(result.Waiting) > 0 || needsSnapshot || loadsTooMuch
 		if mustWait && (req.Call.Spec.Flags&command.Priority == 0 || b.isBulkStep(req.Call)) {
@@ -279,7 +279,7 @@ func (b *batchAdmission) reserve(req *replica.Request) (v capacity.Verdict, limi
 		b.result.Bytes += b.pending
 	}
 	d := demandOf(b.partition, b.replica.State(), req.Call)
-	d.Growth = max(d.Growth, b.loads.byWrite[req])
+	d.Growth = max(d.Growth, b.loads.byWrite[req].Cold)
 	if req.Delay.Deferrals > 0 && b.scripts == 0 && isLimited(req.Call) {
 		// The room is about to grow, so the limit cannot be final. The script has one attempt, and then waits for the room.
 		u := req.Delay.Urgency(b.now)

@@ -47,12 +47,12 @@ type coldCheck struct {
 
 // refusal returns the error reply for a write, or "". A copy shares its source's files, but needs its own space in a new replica.
 func (c *coldCheck) refusal(req *replica.Request) string {
-	if !c.store.Tiering.HasCold() || req.Call.Spec.Step != command.NoStep {
+	if req.Call.Spec.Step != command.NoStep {
 		return ""
 	}
-	load := req.Call.ColdValueBytes(c.store)
-	if load > capacity.MinWorkingBytes && mayBeRefused(req) {
-		v := c.ledger.CheckWorking(c.clock.Monotonic(), c.partition, load, 0)
+	load := req.Call.ValueBytes(c.store)
+	if load.All > capacity.MinWorkingBytes && mayBeRefused(req) {
+		v := c.ledger.CheckWorking(c.clock.Monotonic(), c.partition, load.All, 0)
 		if v.Outcome != capacity.Admit {
 			return c.message(v)
 		}
@@ -74,22 +74,23 @@ func (c *coldCheck) refusal(req *replica.Request) string {
 	return ""
 }
 
-// maxBatchLoad limits the cold values that the writes of one log entry load. A replica holds them all while it applies the entry.
+// maxBatchLoad limits the values that the writes of one log entry may have to load. A replica holds them all while it applies the entry.
 const maxBatchLoad = 4 << 20
 
-// coldLoads has the command.Call.ColdValueBytes of the writes in a batch. The values stay in memory, so they count as growth.
+// coldLoads has the values that the writes in a batch need. The cold ones stay in memory, so they count as growth.
 type coldLoads struct {
-	byWrite map[*replica.Request]int64
-	total   int64
+	byWrite map[*replica.Request]command.ValueBytes
+	total   command.ValueBytes
 }
 
-func (l *coldLoads) add(req *replica.Request, bytes int64) {
-	if bytes == 0 {
+func (l *coldLoads) add(req *replica.Request, bytes command.ValueBytes) {
+	if bytes.All == 0 {
 		return
 	}
 	if l.byWrite == nil {
-		l.byWrite = map[*replica.Request]int64{}
+		l.byWrite = map[*replica.Request]command.ValueBytes{}
 	}
 	l.byWrite[req] = bytes
-	l.total += bytes
+	l.total.All += bytes.All
+	l.total.Cold += bytes.Cold
 }

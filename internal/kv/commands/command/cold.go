@@ -49,9 +49,16 @@ func (s *Spec) IgnoresValues(args [][]byte) bool {
 	return s.ignoresValues
 }
 
-// ColdValueBytes returns the size of the cold values that a write names and has to load. It leaves out scripts, whose keys may only be
-// deleted, and the leaves of large collections. The caller must hold the store's read lock.
-func (c *Call) ColdValueBytes(st *store.Store) (sum int64) {
+// ValueBytes is the size of the values that a write names and needs in memory. Cold is the part that this replica has to read. Another one,
+// or this one after a restart, may have to read All.
+type ValueBytes struct{ All, Cold int64 }
+
+// minLoadBytes is the size from which a value is worth counting in ValueBytes.
+const minLoadBytes = 4 << 10
+
+// ValueBytes leaves out scripts, whose keys may only be deleted, and the leaves of large collections. The caller must hold the store's
+// read lock.
+func (c *Call) ValueBytes(st *store.Store) (sum ValueBytes) {
 	var seen map[string]bool
 	add := func(s *Spec, args [][]byte) {
 		if !s.IsWrite() || s.WhenFull != nil || s.IgnoresValues(args) {
@@ -59,14 +66,17 @@ func (c *Call) ColdValueBytes(st *store.Store) (sum int64) {
 		}
 		s.AnyKey(args, func(key []byte) bool {
 			it, _ := st.Head(key)
-			if !it.IsCold() || seen[string(key)] {
+			if it.Len() < minLoadBytes || seen[string(key)] {
 				return false
 			}
 			if seen == nil {
 				seen = map[string]bool{}
 			}
 			seen[string(key)] = true
-			sum += int64(it.Len())
+			sum.All += int64(it.Len())
+			if it.IsCold() {
+				sum.Cold += int64(it.Len())
+			}
 			return false
 		})
 	}

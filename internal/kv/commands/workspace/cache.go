@@ -218,8 +218,9 @@ func (x *execution) reserveGrowing(more, growth int64) {
 }
 
 func (x *execution) reserveMessages(messages []command.Message) {
+	const copies = 4 // in the script, the outcome, the backlog for other nodes and a request to them
 	for _, m := range messages {
-		x.messageBytes += int64(len(m.Channel) + len(m.Text))
+		x.messageBytes += copies * int64(len(m.Channel)+len(m.Text))
 	}
 	if len(messages) > 0 {
 		x.reserve(0)

@@ -125,7 +125,7 @@ type execution struct {
 	mayAddData  bool
 	script      scriptStart
 	scriptBytes int64 // see Memory.Script
-	// messageBytes is the size of what scripts have published, which is held until the commit.
+	// messageBytes is the memory for what scripts have published, which is held until the commit.
 	messageBytes int64
 	reserved     int64 // the part of the last reservation that is for the store and the running command
 

@@ -70,7 +70,7 @@ func (l *Ledger) ReserveLasting(now int64, partition uint32, bytes int64) Verdic
 	for _, n := range l.nodes {
 		g := n.memoryGauge()
 		spare := spareBytes(g.limit, l.heap.Limit, l.heap.runtimeLimit)
-		room := max(g.limit+spare/2-g.used, 0)
+		room := max(g.limit+spare/2-g.used-n.inFlight, 0)
 		if g.limited && spare > 0 && n.replicates(partition) && bytes > room {
 			return Verdict{Outcome: Refuse, Resource: Working, Node: n.Name, Absent: n.absent, Growth: bytes, Limit: room}
 		}

@@ -115,7 +115,9 @@ func (r *Router) handleForwarded(from cluster.NodeID, req *transport.ForwardRequ
 // ExecuteFor executes a call that a service has received from another node, and sends the outcome as the reply to the
 // request with the given ID. The call is rejected unless this node leads its partition.
 func (r *Router) ExecuteFor(from cluster.NodeID, id uint64, req *replica.Request) {
-	req.Origin = &remoteOrigin{from: from, id: id}
+	origin := &remoteOrigin{from: from, id: id}
+	origin.charge(r.budget, new(command.Account), req.Call, false)
+	req.Origin = origin
 	req.Peer, req.PeerID = from, id
 	req.ReceivedAt = r.rt.Clock.Monotonic()
 	if r.Leader(req.Partition) != r.rt.ID {

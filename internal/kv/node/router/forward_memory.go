@@ -28,13 +28,18 @@ func chargeForwarded(b *budget.Budget, a *remoteCall, replyLimit uint32) {
 	if replyLimit == 0 && !a.call.Spec.IsWrite() {
 		return
 	}
-	a.account.Init(b, budget.Forwarded)
+	a.origin.charge(b, &a.account, &a.call, replyLimit > 0)
 	if replyLimit > 0 && b.UsedFor(budget.Forwarded) < queuedReplyBytes {
 		a.account.Window = 2 * int64(replyLimit)
 	}
-	a.origin.account = &a.account
-	a.call.Charge(&a.account, replyLimit > 0)
-	a.call.Allowance().WillCopy()
+}
+
+// charge charges the reply to a call to a new account, until that reply has been sent.
+func (o *remoteOrigin) charge(b *budget.Budget, account *command.Account, call *command.Call, repeatable bool) {
+	account.Init(b, budget.Forwarded)
+	o.account = account
+	call.Charge(account, repeatable)
+	call.Allowance().WillCopy()
 }
 
 // deferForwarded turns reply into a ForwardDeferred reply if the call was deferred.

@@ -24,8 +24,9 @@ const (
 	// Until its write is applied, a body exists in up to bodyCopies copies, such as the read buffer, the parsed
 	// message, the command, the log entry and the disk buffer. It is rejected only if not even minBodyCopies fit.
 	bodyCopies, minBodyCopies = 6, 3
-	// A body with short elements or operations takes elementsFactor times as much when it is parsed.
-	elementsFactor = 4
+	// A parsed element or operation takes about 1 KiB, and can be as short as 16 bytes. A body has at most 10,000.
+	elementsExpansion, maxElementsBytes = 64, 10 << 20
+	unchargedElementsBytes              = 6 << 10
 	// stallTimeout is how long a client that holds memory may go without sending. replyTimeout is how long it may take
 	// to read a large reply, plus one second per MiB.
 	stallTimeout, replyTimeout = 10 * time.Second, time.Minute
@@ -49,7 +50,8 @@ type requestMemory struct {
 	added   int64 // bytes passed to reserveReply
 
 	read, reserved int64   // bytes of the body
-	factor         int64   // elementsFactor or 1
+	uncharged      int64   // the size up to which it is not charged
+	hasElements    bool    // it may have many elements or operations
 	declaredLen    int64   // the body's length, once known
 	ended          bool    // the body has returned EOF or an error
 	enveloped      bool    // the body is length-prefixed, as in gRPC
@@ -70,11 +72,15 @@ func (m *requestMemory) Value(key any) any {
 // client may take to read a page while others wait for its memory.
 func withinBudget(b *budget.Budget, pageTimeout time.Duration, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		kind, factor := r.Header.Get("Content-Type"), bodyFactor(r.URL.Path)
+		kind := r.Header.Get("Content-Type")
 		m := &requestMemory{
-			Context: r.Context(), ReadCloser: r.Body, w: w, factor: factor, reserved: unchargedBodyBytes / factor, declaredLen: r.ContentLength,
+			Context: r.Context(), ReadCloser: r.Body, w: w, uncharged: unchargedBodyBytes, declaredLen: r.ContentLength,
 			enveloped: strings.HasPrefix(kind, "application/grpc") || strings.HasPrefix(kind, "application/connect+"),
 		}
+		if takesElements(r.URL.Path) {
+			m.hasElements, m.uncharged = true, unchargedElementsBytes
+		}
+		m.reserved = m.uncharged
 		m.body.Init(b, budget.Requests)
 		m.replies.Init(b, budget.Replies)
 		m.pages.outer.Init(b, budget.Replies)
@@ -91,11 +97,8 @@ func withinBudget(b *budget.Budget, pageTimeout time.Duration, next http.Handler
 	})
 }
 
-func bodyFactor(path string) int64 {
-	if strings.HasPrefix(path, "/v1/elements/") || strings.HasSuffix(path, "Elements") || path == kvv1connect.KVBatchProcedure {
-		return elementsFactor
-	}
-	return 1
+func takesElements(path string) bool {
+	return strings.HasPrefix(path, "/v1/elements/") || strings.HasSuffix(path, "Elements") || path == kvv1connect.KVBatchProcedure
 }
 
 // Read implements io.Reader. Once the body exceeds the uncharged size, Read waits until memory is reserved for all of
@@ -106,7 +109,7 @@ func (m *requestMemory) Read(p []byte) (int, error) {
 			return 0, err
 		}
 	}
-	if m.read > unchargedBodyBytes/m.factor {
+	if m.read > m.uncharged {
 		control := http.NewResponseController(m.w)
 		_ = control.SetReadDeadline(time.Now().Add(stallTimeout)) // not every writer has deadlines
 		defer func() { _ = control.SetReadDeadline(time.Time{}) }()
@@ -141,7 +144,11 @@ func (m *requestMemory) reserveBody() error {
 	if least > b.Capacity() {
 		return outOfMemory(b.Refuse(least))
 	}
-	if err := reserve(m, &m.body, max(least, min(m.factor*bodyCopies*size, b.Capacity()/2+1))-m.body.Reserved()); err != nil {
+	wanted := bodyCopies * size
+	if m.hasElements {
+		wanted += min(elementsExpansion*size, maxElementsBytes)
+	}
+	if err := reserve(m, &m.body, max(least, min(wanted, b.Capacity()/2+1))-m.body.Reserved()); err != nil {
 		return err
 	}
 	if m.reserved = size; size == maxRequestBytes {

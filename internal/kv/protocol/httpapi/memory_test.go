@@ -74,7 +74,7 @@ func TestShortElementsAreChargedForTheirParsedForm(t *testing.T) {
 	response := httptest.NewRecorder()
 	handler.ServeHTTP(response, request)
 	require.Equal(t, http.StatusOK, response.Code, response.Body)
-	require.Greater(t, most, int64(elements*300))
+	require.Greater(t, most, int64(elements*800))
 }
 
 func TestBodiesAndRepliesStayWithinTheBudget(t *testing.T) {
