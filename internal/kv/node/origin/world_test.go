@@ -86,6 +86,8 @@ func (w *world) WallMillis() int64               { return w.now.Milliseconds() }
 func (w *world) Background(fn func())            { fn() }
 func (w *world) AfterFunc(time.Duration, func()) { panic("unused") }
 func (w *world) Sleep(time.Duration)             { panic("unused") }
+func (w *world) Start(fn func())                 { fn() }
+func (w *world) Block(time.Duration)             { panic("unused") }
 
 func (w *world) run(d time.Duration) {
 	for end := w.now + d; w.now < end; w.now += 250 * time.Millisecond {
