@@ -13,8 +13,8 @@ var (
 	restoreLibrariesSpec = catalog.Commands.Lookup([]byte("function")).Subcommand([]byte("restore"))
 )
 
-// convertPayload replaces the payload of a RESTORE if replicas could not apply it; see rdb.ConvertPayload. It decompresses that of a
-// FUNCTION RESTORE, so that the limits on requests and on data see its real size. On failure it sets c.rejection.
+// convertPayload replaces the payload of a RESTORE if replicas could not apply it; see rdb.ConvertPayload. It also decompresses the
+// payload of a FUNCTION RESTORE, so that the limits on requests and on data see its real size. On failure it sets c.rejection.
 func (c *conn) convertPayload(spec *command.Spec, args [][]byte) (ok bool) {
 	switch spec {
 	case restoreSpec:
