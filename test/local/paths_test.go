@@ -187,10 +187,6 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 			require.Equal(t, none, s.metadata(t))
 			out, err := c.kvctl(args...)
 			require.NoError(t, err, out)
-			if name == "import from a server" {
-				require.Contains(t, out, "cannot list the aliases")
-				s.do(t, "FT.ALIASADD", "alias", "hashes")
-			}
 			require.Equal(t, values, s.values(t))
 			require.Equal(t, metadata, s.metadata(t))
 		})
