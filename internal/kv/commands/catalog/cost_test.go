@@ -75,3 +75,22 @@ func TestPatternsInOldLogEntriesHaveNoLimit(t *testing.T) {
 	c.Format = formats.BoundedWork - 1
 	require.Equal(t, "*0\r\n", runLine(t, c, keys))
 }
+
+func TestTransactionsThatMayBeUndoneCountEveryStringThatTheyChange(t *testing.T) {
+	c := catalogtest.NewContext()
+	memoryWith := func(lines ...string) int64 {
+		for i := range 10 {
+			runLine(t, c, fmt.Sprint("SETRANGE k", i, " 99999 x"))
+			lines = append(lines, fmt.Sprint("SETBIT k", i, " 0 1"), fmt.Sprint("SETBIT k", i, " 1 1"))
+		}
+		var transaction command.Transaction
+		for _, line := range lines {
+			call := catalogtest.Call(t, line)
+			transaction.Add(call.Spec, call.Args, 2)
+		}
+		spec, args := transaction.Command(nil)
+		return command.NewCall(spec, args, 2).Cost(c.Store, true).Memory
+	}
+	require.EqualValues(t, 100_000, memoryWith())
+	require.EqualValues(t, 1_100_000, memoryWith("JSON.TYPE a", "JSON.TYPE b"))
+}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/batch"
+	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -121,6 +122,10 @@ type Context struct {
 	// SearchSteps counts the work of paths in JSON documents and of lookups in Bloom filters, in the steps of package document. It is
 	// the same on every replica. A script clears it before each command.
 	SearchSteps int64
+	// DocumentWork belongs to the last JSON command.
+	DocumentWork *document.Work
+	// WorkLimit belongs to the running transaction.
+	WorkLimit WorkLimit
 
 	grown  int64         // see Grown
 	growth growthAccount // see LimitGrowth

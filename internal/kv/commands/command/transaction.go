@@ -232,17 +232,19 @@ func runTransaction(c *Context, args [][]byte, r *Reply) {
 		r.NullArray()
 		return
 	}
-	p.Run(c, r)
+	p.runWithinLimit(c, args, r)
 }
 
-// Run executes the commands, and adds an array with their replies.
+// Run executes the commands, and adds an array with their replies. It stops if they exceed the context's WorkLimit.
 func (p Program) Run(c *Context, r *Reply) {
 	r.Array(p.count)
 	proto, now, counts := r.Proto, c.Now, c.CountsLookups // a program may change these
 	var buf [16][]byte
 	for args, ok := p.commands.Next(buf[:0]); ok; args, ok = p.commands.Next(args) {
 		r.Proto = args[0][0]
-		c.ExecuteWithin(c.Table.Executable(args[1:]), args[1:], r)
+		if !c.ExecuteCounted(c.Table.Executable(args[1:]), args[1:], r) {
+			break
+		}
 	}
 	r.Proto, c.Now, c.CountsLookups = proto, now, counts
 	c.isBorrowing = c.isBorrowing && now != c.batchTime

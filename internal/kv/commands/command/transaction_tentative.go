@@ -47,20 +47,12 @@ func (s *Spec) IsInconclusive(args [][]byte) bool {
 func (c *Context) MarkNonLocal() { c.nonLocal = true }
 
 func runTentatively(c *Context, writes bool, args [][]byte, r *Reply) {
-	messages, lookups, mark := len(c.Messages), c.Lookups, r.Mark()
-	if c.nonLocal = false; writes {
-		c.Store.Begin()
+	c.nonLocal = false
+	before := c.savepoint(writes, r)
+	runTransaction(c, args, r)
+	if c.nonLocal {
+		before.fail(c, r, ErrNonLocalKey)
+	} else {
+		before.release(c)
 	}
-	if runTransaction(c, args, r); !c.nonLocal {
-		if writes {
-			c.Store.Commit()
-		}
-		return
-	}
-	if writes {
-		c.Store.Rollback()
-	}
-	c.Messages, c.Lookups = c.Messages[:messages], lookups
-	r.Rewind(mark)
-	r.Error(ErrNonLocalKey)
 }

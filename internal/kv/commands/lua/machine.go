@@ -103,6 +103,9 @@ func (m *Machine) Run(p *Program, env *Env, reply *command.Reply) *Stopped {
 	})
 }
 
+// Steps returns the steps of the last run, up to its limit.
+func (m *Machine) Steps() int64 { return min(m.meter.steps, m.meter.maxSteps) }
+
 func (m *Machine) run(dialect Dialect, env *Env, reply *command.Reply, body func(L *vm.LState)) *Stopped {
 	before := len(reply.Buf)
 	if err := m.execute(dialect, env, body); err != nil {

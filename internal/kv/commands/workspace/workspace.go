@@ -241,7 +241,14 @@ func (x *execution) runCall(call *Call, commands []*command.Call) (o Outcome) {
 	c.CollectReads(o.Reads)
 	call.Allowance().Restart()
 	call.Allowance().WillCopy()
-	reply := RunCall(c, call.Call, commands)
+	c.WorkLimit = command.WorkLimit{}
+	if len(commands) > 1 {
+		c.WorkLimit = command.NewWorkLimit(len(commands))
+	}
+	reply := runCommands(c, call.Call, commands)
+	if c.WorkLimit.IsExceeded() {
+		x.fail(twophase.Refusal(command.ErrTransactionTooLong))
+	}
 	o.Reply, o.Denials = reply.Buf, reply.Denials
 	o.Lookups, c.Lookups = c.Lookups, command.Lookups{}
 	o.Messages = c.Messages
@@ -290,8 +297,8 @@ func distinct(keys [][]byte) [][]byte {
 	})
 }
 
-// RunCall executes the commands of a call in a temporary store, and returns the call's reply.
-func RunCall(c *command.Context, call *command.Call, commands []*command.Call) *command.Reply {
+// runCommands executes the commands of a call in a temporary store, and returns the call's reply, or nil if they exceed the work limit.
+func runCommands(c *command.Context, call *command.Call, commands []*command.Call) *command.Reply {
 	var shared command.Call // all commands use one reply, so that the size limit applies to their total
 	shared.ChargeTo(call.Allowance())
 	out, ends := &shared.Out, make([]int, len(commands))
@@ -300,7 +307,9 @@ func RunCall(c *command.Context, call *command.Call, commands []*command.Call) *
 			c.HasKeysMatching(each.Spec, pattern)
 		}
 		out.Proto = each.Out.Proto
-		c.ExecuteWithin(each.Spec, each.Args, out)
+		if !c.ExecuteCounted(each.Spec, each.Args, out) {
+			return nil
+		}
 		ends[i] = len(out.Buf)
 	}
 	replies, from := make([][]byte, len(commands)), 0

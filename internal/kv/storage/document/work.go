@@ -36,6 +36,14 @@ func (w *Work) add(units int) {
 	}
 }
 
+// Done returns the units of work so far, up to the limit.
+func (w *Work) Done() int64 {
+	if w == nil {
+		return 0
+	}
+	return min(w.done, maxWork)
+}
+
 // Err returns ErrCommandTooLong once the limit has been exceeded.
 func (w *Work) Err() error {
 	if w != nil && w.done > maxWork {

@@ -55,7 +55,8 @@ type execution struct {
 
 func begin(c *command.Context) execution {
 	if c.Allows(formats.BoundedWork) {
-		return execution{c, new(document.Work)}
+		c.DocumentWork = new(document.Work)
+		return execution{c, c.DocumentWork}
 	}
 	return execution{Context: c}
 }

@@ -96,7 +96,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 		errMsg = x.checkCost(spec, args)
 		if errMsg != "" {
 			r.Error(errMsg)
-			return maxSteps / 4 // the estimate may have taken long
+			return command.MaxSteps / 4 // the estimate may have taken long
 		}
 	}
 	if errMsg != "" {
@@ -132,7 +132,7 @@ func (x *execution) tryCall(args [][]byte, r *command.Reply) (steps int64) {
 		r.Rewind(mark)
 		r.Buf = earlier
 		r.Error("ERR a value is not in memory") // never sent
-		return maxSteps
+		return command.MaxSteps
 	}
 	return steps
 }

@@ -90,7 +90,7 @@ func (x *execution) actualCost(e estimate, spec *command.Spec, args [][]byte) in
 // paths, and their work is not known.
 func (x *execution) refusalCost(spec *command.Spec) int64 {
 	if spec != nil && spec.Group == "json" && spec.Length != nil && (x.grown > maxGrowth || x.outOfMemory) {
-		return maxSteps / 4
+		return command.MaxSteps / 4
 	}
 	return 0
 }

@@ -11,11 +11,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/lua"
 )
 
-// maxSteps limits a script's instructions plus the cost of its commands. It allows about 250,000 writes, which take a
-// fraction of a second. A longer script would delay heartbeats and all other clients of its partition. All replicas
-// must use the same value so that they stop the same scripts.
-const maxSteps = 15_000_000
-
 const noScript = "NOSCRIPT No matching script. Please use EVAL."
 
 // program is a script or a library function.
@@ -52,7 +47,8 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	x.readOnly = x.readOnly || string(args[0]) == readName
 	env := lua.Env{
-		Name: p.function, Keys: make([][]byte, len(keys)), Args: rest, Seed: seed(c, args), Steps: maxSteps, Call: x.call, Allowed: x.allows,
+		Name: p.function, Keys: make([][]byte, len(keys)), Args: rest, Seed: seed(c, args), Steps: c.WorkLimit.ScriptSteps(),
+		Call: x.call, Allowed: x.allows,
 	}
 	if c.Store.Tiering.Loads() != nil {
 		env.Call = x.tryCall
@@ -99,6 +95,7 @@ func (x *execution) run(p program, env *lua.Env, r *command.Reply) {
 	} else {
 		stopped = machine.CallFunction(p.Program, p.function, env, r)
 	}
+	c.CountSteps(machine.Steps())
 	programs.machines.Put(machine)
 	r.ReleaseWork()
 	c.Database, c.SinglePartition, c.InScript, c.Partitions = database, whole, false, partitions

@@ -1,0 +1,95 @@
+package command
+
+import "github.com/ringkv/ringkv/internal/kv/cluster/formats"
+
+// A script or a JSON path can do a second of work on little data, and a partition serves nothing else during a transaction. Those commands
+// therefore share one limit. If they exceed it, the whole transaction is undone, because its other commands may rely on them.
+
+const (
+	// MaxSteps limits a script's instructions plus the cost of its commands. It allows about 250,000 writes, which take a
+	// fraction of a second. A longer script would delay heartbeats and all other clients of its partition. All replicas
+	// must use the same value so that they stop the same scripts.
+	MaxSteps = 15_000_000
+	// stepsPerCommand is what each command adds to the limit of its transaction. Some clients send every pipeline as a transaction, and
+	// this is more than a job queue's script takes.
+	stepsPerCommand = 5000
+	// documentWorkPerStep makes the limit of a JSON command a little less than that of a script.
+	documentWorkPerStep = 32
+)
+
+// ErrTransactionTooLong is the reply to a transaction that exceeds its WorkLimit.
+const ErrTransactionTooLong = "ERR the transaction would take too long, and nothing that it wrote is kept: " +
+	"put fewer scripts or JSON commands into one transaction"
+
+// WorkLimit counts the steps of one transaction. The zero value has no limit.
+type WorkLimit struct {
+	isSet bool
+	left  int64
+}
+
+// NewWorkLimit returns the limit for a transaction with that many commands.
+func NewWorkLimit(commands int) WorkLimit {
+	return WorkLimit{isSet: true, left: MaxSteps + stepsPerCommand*int64(commands)}
+}
+
+// IsExceeded reports whether the transaction must be undone.
+func (l *WorkLimit) IsExceeded() bool { return l.isSet && l.left < 0 }
+
+// ScriptSteps returns the step limit of the next script.
+func (l *WorkLimit) ScriptSteps() int64 {
+	if !l.isSet {
+		return MaxSteps
+	}
+	return min(MaxSteps, l.left+1)
+}
+
+// CountSteps adds work to the running transaction.
+func (c *Context) CountSteps(steps int64) {
+	// An attempt that has missed a cold value is repeated, and should first find all that it needs.
+	if c.WorkLimit.isSet && !c.Store.Tiering.Missed() {
+		c.WorkLimit.left -= steps
+	}
+}
+
+// ExecuteCounted is ExecuteWithin for a transaction that may have a WorkLimit. It reports whether the transaction may continue.
+func (c *Context) ExecuteCounted(spec *Spec, args [][]byte, r *Reply) bool {
+	if !c.WorkLimit.isSet {
+		c.ExecuteWithin(spec, args, r)
+		return true
+	}
+	c.DocumentWork = nil
+	c.ExecuteWithin(spec, args, r)
+	if spec.Group == "json" { // a script counts its own commands
+		c.CountSteps(c.DocumentWork.Done() / documentWorkPerStep)
+	}
+	return !c.WorkLimit.IsExceeded()
+}
+
+// sharesWork reports whether a program has more than one command that counts toward a WorkLimit.
+func (s *Spec) sharesWork(args [][]byte) bool {
+	counted := 0
+	s.forEachCommand(args, func(s *Spec, _ [][]byte) {
+		if s.Group == "json" || s.Group == "scripting" {
+			counted++
+		}
+	})
+	return counted > 1
+}
+
+// runWithinLimit runs the program of a transaction in one partition, under a WorkLimit if it needs one.
+func (p Program) runWithinLimit(c *Context, args [][]byte, r *Reply) {
+	spec := c.Table.Lookup(args[0])
+	if !c.Allows(formats.BoundedWork) || !spec.sharesWork(args) {
+		p.Run(c, r)
+		return
+	}
+	c.WorkLimit = NewWorkLimit(p.count)
+	defer func() { c.WorkLimit = WorkLimit{} }() // also if a cold value ends the attempt
+	before := c.savepoint(spec.IsWrite(), r)
+	p.Run(c, r)
+	if c.WorkLimit.IsExceeded() {
+		before.fail(c, r, ErrTransactionTooLong)
+	} else {
+		before.release(c)
+	}
+}
