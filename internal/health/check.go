@@ -25,8 +25,8 @@ type Node struct {
 // Check returns the findings that follow from o. Each of its problems makes a KVCluster Degraded, and makes doctor fail.
 func Check(o Observation, commands Commands) []Finding {
 	findings := slices.Concat(
-		o.checkReplaced(commands), o.checkMaxLoss(), o.checkLinks(), o.checkDisks(), o.checkCPU(), o.checkLocks(), o.checkMemory(),
-		o.checkNodeProblems(), o.checkFormat(),
+		o.checkReplaced(commands), o.checkMaxLoss(), o.checkPause(), o.checkLinks(), o.checkDisks(), o.checkCPU(), o.checkLocks(),
+		o.checkMemory(), o.checkNodeProblems(), o.checkFormat(),
 	)
 	for i, f := range findings {
 		if f.Advice == "" {
@@ -34,21 +34,6 @@ func Check(o Observation, commands Commands) []Finding {
 		}
 	}
 	return findings
-}
-
-func (o Observation) checkLinks() []Finding {
-	if len(o.BrokenLinks) == 0 {
-		return nil
-	}
-	f := Problemf(NodesDisconnected, "running nodes cannot reach each other, so the loss of another may cost the quorum: %s",
-		units.List(o.BrokenLinks, ", "))
-	for _, link := range o.BrokenLinks {
-		if link.Error != "" {
-			f.Message += "; " + link.From + " reports: " + link.Error
-			break
-		}
-	}
-	return []Finding{f}
 }
 
 // checkMemory reports the nodes at their memory limit, by what keeps them from making room.

@@ -11,6 +11,7 @@ const (
 	CertificateExpires    = "CertificateExpires"
 	CertificateUnusable   = "CertificateUnusable"
 	ClaimsDeleted         = "ClaimsDeleted"
+	ClientsPaused         = "ClientsPaused"
 	CopiesMissing         = "CopiesMissing"
 	CredentialsUnusable   = "CredentialsUnusable"
 	DataFound             = "DataFound"

@@ -50,6 +50,8 @@ var Problems = Table{
 		Local:   "check the network and any firewall between the peer ports of those nodes"},
 	{Reason: MaxLossExceeded, Meaning: "The standby is more than [`maxLoss`](standby.md#limit-the-loss) behind, so writes are refused",
 		Advice: "[check the standby](standby.md#check-the-standby); remove `maxLoss` only if it has not been promoted"},
+	{Reason: ClientsPaused, Meaning: "A client has sent `CLIENT PAUSE`, so writes wait",
+		Advice: "if that is not intended, send `CLIENT UNPAUSE`"},
 	{Reason: KeysLocked,
 		Meaning: "Transactions [keep their locks](../use/guarantees.md#a-replica-set-is-lost) until another partition is back",
 		Advice:  "bring back the nodes of that partition, or recover it"},

@@ -30,7 +30,8 @@ func (f *flags) newConsole(
 	sessions := httpapi.NewSessions(n.ID(), n, audit, redis.Kicks())
 	namespace, object := f.kubernetesObject(os.Getenv("KUBERNETES_SERVICE_HOST") != "")
 	c := console.New(console.Options{
-		Node: n, Metrics: metrics, Kind: kindOf, Namespace: namespace, Object: object, RESPPort: respPort,
+		Node: server.ServedNode{Node: n, RESP: redis}, Metrics: metrics, Kind: kindOf, Namespace: namespace, Object: object,
+		RESPPort: respPort,
 		Dial: func(clusterID string, m *cluster.Member) console.Peer {
 			return server.PeerDialer(n, o).Dial(clusterID, m)
 		},

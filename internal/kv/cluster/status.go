@@ -108,6 +108,10 @@ type NodeStatus struct {
 	Origin *OriginStatus `json:"origin,omitempty"`
 	// Unreachable lists the members that the node is not connected with directly, sorted by ID.
 	Unreachable []UnreachablePeer `json:"unreachable,omitempty"`
+	// Flapping lists the members to which the node's connection has recently stalled several times, sorted by ID.
+	Flapping []NodeID `json:"flapping,omitempty"`
+	// PausedMillis is how long CLIENT PAUSE will still delay the writes of the node's clients.
+	PausedMillis int64 `json:"pausedMillis,omitempty"`
 	// Stranded is about the partitions that the node leads, and sorted.
 	Stranded []StrandedLocks `json:"stranded,omitempty"`
 	// Problems are human-readable descriptions of faults, such as a full disk (see DiskFullPrefix) or a corrupt log.

@@ -38,7 +38,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	s.Lockout, s.AccessMode = n.Users().Lockout(), n.Users().Mode()
 	s.ProtectedMode, s.HasLocalPeerPort, s.ServesLoopback = !n.opts.ProtectedMode.Off, n.opts.HasLocalPeerPort, n.opts.ServesLoopback
 	s.Standby, s.FormatLimit, s.Unreachable = n.role.Status(), n.role.FormatLimit(), n.peers.unreachable()
-	s.Stranded = n.txns.StrandedLocks()
+	s.Flapping, s.Stranded = n.peers.flapping(), n.txns.StrandedLocks()
 	if n.opts.PeerTLS != nil {
 		s.PeerTLS = n.opts.PeerTLS()
 	}

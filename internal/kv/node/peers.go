@@ -101,6 +101,17 @@ func (p *peerSet) unreachable() (peers []cluster.UnreachablePeer) {
 	return peers
 }
 
+// flapping returns the peers to which the connection keeps stalling.
+func (p *peerSet) flapping() (peers []cluster.NodeID) {
+	for id, link := range p.transport.Stats().Peers {
+		if link.IsFlapping {
+			peers = append(peers, id)
+		}
+	}
+	slices.Sort(peers)
+	return peers
+}
+
 // applyHints has the transport try the given addresses.
 func (p *peerSet) applyHints(hints []cluster.AddressHint) error {
 	for _, hint := range hints {

@@ -129,6 +129,12 @@ func (s *Server) AwaitUnpaused(ctx context.Context, writes bool) bool {
 	return ctx.Err() == nil
 }
 
+// WritesPausedFor returns how long CLIENT PAUSE will still delay writes.
+func (s *Server) WritesPausedFor() time.Duration {
+	left, _ := s.pause.remaining(true)
+	return max(left, 0)
+}
+
 // CLIENT PAUSE timeout [WRITE | ALL]
 func clientPause(c *conn, args [][]byte, r *command.Reply) {
 	until, reads, ok := parsePause(args, r)

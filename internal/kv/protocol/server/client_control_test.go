@@ -2,13 +2,19 @@ package server_test
 
 import (
 	"context"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
+	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	kv "github.com/ringkv/ringkv/client"
+	"github.com/ringkv/ringkv/internal/health"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
@@ -129,4 +135,23 @@ func TestClientPauseAndKillFailWithoutANode(t *testing.T) {
 	require.Regexp(t, "ERR no confirmation from .*"+missing, admin.do("CLIENT", "UNPAUSE"))
 	require.Regexp(t, "ERR no confirmation from .*"+missing+".* closed 1 ", admin.do("CLIENT", "KILL", "TYPE", "pubsub"))
 	subscriber.requireClosed()
+}
+
+func TestClientPauseIsAHealthProblem(t *testing.T) {
+	t.Parallel()
+	n := startLinkedCluster(t)[0]
+	check := func() []health.Finding {
+		response := httptest.NewRecorder()
+		n.Server.Peer.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/admin/status", nil))
+		var status cluster.NodeStatus
+		require.NoError(t, json.Unmarshal(response.Body.Bytes(), &status))
+		findings := health.Check(health.Observation{Nodes: []health.Node{{Name: "n1", Status: &status}}}, health.Commands{})
+		return slices.DeleteFunc(findings, func(f health.Finding) bool { return f.Reason != health.ClientsPaused })
+	}
+	admin := dial(t, n, "CLIENT PAUSE 3600000 WRITE")
+	findings := check()
+	require.False(t, health.Healthy(findings))
+	require.Equal(t, "CLIENT PAUSE delays all writes through n1 for up to 60 more minutes", findings[0].Message)
+	require.Equal(t, "OK", admin.do("CLIENT", "UNPAUSE"))
+	require.Empty(t, check())
 }

@@ -52,7 +52,6 @@ type Server struct {
 func New(n *node.Node, o Options) *Server {
 	s := &Server{Peer: http.NewServeMux(), Backups: newBackupManager(n, &o)}
 	s.Peer.Handle("/peer/", n.Transport().Handler())
-	s.Peer.Handle("/admin/", admin.NewHandler(n))
 	admin.ServeTime(s.Peer, n.Time())
 	admin.ServeOrigin(s.Peer, n.Origin())
 	serveBackups(s.Peer, n, s.Backups)
@@ -68,6 +67,7 @@ func New(n *node.Node, o Options) *Server {
 	r.KeyFrequency, r.Indexes = n.KeyFrequency, n.Indexes()
 	r.HasReplicas = func() bool { return n.SharedState() != nil }
 	s.RESP = resp.New(r)
+	s.Peer.Handle("/admin/", admin.NewHandler(ServedNode{Node: n, RESP: s.RESP}))
 	s.disconnectWhenDemoted(n)
 	if o.Node.SentinelAddress != "" {
 		// A server of its own shares no users, subscriptions or client limit with the one that serves data.

@@ -197,6 +197,9 @@ func (s *outStream) move(from, to *outPath, cause error) {
 	if hasMoved {
 		s.p.dialError = cause
 	}
+	if hasMoved && cause != nil {
+		s.p.faults.add(time.Now())
+	}
 	s.p.mu.Unlock()
 	if !hasMoved {
 		to.close()

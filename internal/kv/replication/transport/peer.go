@@ -27,9 +27,10 @@ type peer struct {
 	redial     chan struct{} // signaled to skip the dial backoff
 
 	mu            sync.Mutex
-	address       string                // "" unless listed in SetPeers; guarded by mu, like all fields below
-	hint          netip.Addr            // for the next round of dialing; see address.go
-	dialError     error                 // why the last direct path failed; nil while one is in use
+	address       string     // "" unless listed in SetPeers; guarded by mu, like all fields below
+	hint          netip.Addr // for the next round of dialing; see address.go
+	dialError     error      // why the last direct path failed; nil while one is in use
+	faults        faultHistory
 	stop          context.CancelFunc    // stops dialLoop
 	stopped       chan struct{}         // closed when dialLoop has returned; nil if never started
 	queues        [frameTypes]sendQueue // by frame type

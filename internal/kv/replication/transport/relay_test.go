@@ -101,6 +101,7 @@ func (n *triangle) survivesFaults(t *testing.T) {
 		repair()
 		n.waitForRelay("")
 	}
+	require.True(t, n.a.Stats().Peers[n.b.id].IsFlapping)
 	sent := stop()
 	n.b.waitFor("all requests", func() bool { return len(n.b.requests) >= sent })
 	n.b.check(func() {

@@ -38,6 +38,8 @@ type PeerStats struct {
 	Connects, DialFailures, Broken uint64
 	// Relay is the node through which the outbound connection leads, or "".
 	Relay cluster.NodeID
+	// IsFlapping is set if the outbound connection has recently stalled several times, even if it works now.
+	IsFlapping bool
 	// DialError is why the last direct connection failed. It is nil while one is up.
 	DialError       error
 	FramesSent      uint64 // excluding heartbeats
@@ -107,6 +109,7 @@ func (p *peer) stats() PeerStats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.Connected, s.Linked, s.DialError = p.out != nil, p.linked(), p.dialError
+	s.IsFlapping = p.faults.isFlapping(time.Now())
 	if p.out != nil {
 		s.OutSince = p.out.since
 		relay := p.out.path.Load().relay
