@@ -36,6 +36,9 @@ func (c *Context) Execute(spec *Spec, args [][]byte, r *Reply) {
 		r.Error(ErrOOM) // executeDeferrable replaces the reply
 		return
 	}
+	if spec.IsWrite() {
+		c.Store.Tiering.SpillEditedValues()
+	}
 	from := len(r.Buf)
 	c.recordRead(spec, args)
 	c.recordUses(spec, args)

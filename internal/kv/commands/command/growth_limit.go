@@ -70,6 +70,7 @@ type growthAccount struct {
 	enforced, deferred bool
 	// metered is set while a call runs that IsMetered, and stopped once one of its commands has not fitted.
 	metered, stopped bool
+	undo             undoEstimate // of that command
 }
 
 // LimitGrowth applies a limit to the remaining commands of the batch that Begin started.
@@ -168,6 +169,7 @@ func (c *Context) executeDeferrable(spec *Spec, args [][]byte, r *Reply) {
 	}
 	lookups, mark := c.Lookups, r.Mark()
 	g.enforced, g.stopped = true, false
+	g.undo = undoEstimate{revision: c.Store.Revision()}
 	g.metered = spec.isMetered(args, c.batchFormat())
 	if c.Execute(spec, args, r); g.stopped {
 		r.Rewind(mark)

@@ -21,7 +21,7 @@ type attempt struct {
 	blocks      []priorBlock
 	requests    *requests // nil until they change; it shares the indexes with the store
 	reindexed   []indexChange
-	edited      editedLeaves
+	edited      edits
 }
 
 type priorMetadata struct {

@@ -95,7 +95,7 @@ type priorBytes struct {
 
 // savePatches saves the bytes that patches are about to replace.
 func (l *undoLog) savePatches(key []byte, old Item, patches []Patch) {
-	if l.cleared != nil {
+	if l.isSaved(key, old.Version) {
 		return
 	}
 	prior := &priorBytes{length: len(old.Value), version: old.Version}

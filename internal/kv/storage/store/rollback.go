@@ -74,9 +74,8 @@ func (l *undoLog) absorb(inner *undoLog) {
 		l.tombstones = inner.tombstones
 	}
 	if l.cleared == nil {
-		l.keys = append(l.keys, inner.keys...) // restored in reverse, so the oldest state of a key prevails
-		for key := range inner.patched {
-			l.markPatched(key)
+		for _, k := range inner.keys {
+			l.absorbKey(k)
 		}
 		for _, n := range inner.nodes {
 			l.saveNode(n.id, n.epoch, n.body)
@@ -87,6 +86,24 @@ func (l *undoLog) absorb(inner *undoLog) {
 		l.freed = nil
 	}
 	l.freed, l.metadata = append(l.freed, inner.freed...), append(l.metadata, inner.metadata...)
+}
+
+// absorbKey adds an entry of an inner log. Entries are restored in reverse, so the oldest state of a key prevails. One that relies on the
+// key's current value keeps that from being spilled, so it is dropped if this log has saved the key already.
+func (l *undoLog) absorbKey(k priorKey) {
+	switch {
+	case k.bytes != nil:
+		if l.isSaved(k.name, k.bytes.version) {
+			return
+		}
+		l.markPatched(string(k.name))
+	case k.header != nil:
+		if slices.Equal(k.name, k.header.holder) && l.isSaved(k.name, k.header.version) {
+			return
+		}
+		l.markPatched(string(k.header.holder))
+	}
+	l.keys = append(l.keys, k)
 }
 
 // Rollback restores the keys and the revision to their state at Begin.

@@ -304,6 +304,9 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 	}
 
 	isStub := kind&coldKind != 0
+	if !isStub && old != nil && old.isCold() {
+		s.Tiering.noteEditedValue(old)
+	}
 	trees := !isStub && Item{Kind: kind, Value: value}.HasTrees()
 	if old != nil && old.expires() == expires && old.size() == size && (!trees || old.hasTrees()) && !isStub && !old.isCold() {
 		if l := s.index.segments[n].slots[i].location(); !s.isPinned(l.chunk()) {

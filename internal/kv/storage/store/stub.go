@@ -119,7 +119,7 @@ func (t *tieredNodes) inUse(id uint32) []byte {
 
 func (t *tieredNodes) Edit(id uint32) []byte {
 	if body := t.inUse(id); len(body) == 0 {
-		(*Tiering)(t).spillEdited()
+		(*Tiering)(t).spillEditedLeaves()
 		t.Put(id, (*Tiering)(t).coldLeaf(id, body))
 		return t.Node(id)
 	}
@@ -128,7 +128,7 @@ func (t *tieredNodes) Edit(id uint32) []byte {
 
 func (t *tieredNodes) Put(id uint32, body []byte) {
 	if stub := t.inUse(id); len(stub) == 0 {
-		(*Tiering)(t).noteEdited(id, stub)
+		(*Tiering)(t).noteEditedLeaf(id, stub)
 		body = slices.Clone(body) // it may belong to the Loads, which the next attempt reads again
 	}
 	(*treeNodes)(t.keys).Put(id, body)

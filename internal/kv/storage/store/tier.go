@@ -17,7 +17,7 @@ import (
 //	hung_disk.go        how commands stop waiting for a disk that hangs
 //	attempt.go          how a log entry that needed cold values is undone
 //	transfer.go         how values move between memory and files
-//	spill_edited.go     how a write changes more leaves than fit in memory
+//	spill_edited.go     how an entry changes more cold data than fits in memory
 //	hot_keys.go         how followers learn which values are read
 //	pack_nodes.go       how the places of freed leaves are released
 //	snapshot_local.go   snapshots that refer to the files
@@ -32,8 +32,8 @@ type Tiering struct {
 	hand     Cursor    // see CollectUnused
 	isFrozen bool      // see Store.Freeze
 
-	loads  *Loads        // of the running attempt, or nil
-	edited *editedLeaves // of the running attempt at writes, or nil
+	loads  *Loads // of the running attempt, or nil
+	edited *edits // of the running attempt at writes, or nil
 }
 
 // child returns the Tiering of the store's copy of a child, or nil.

@@ -103,6 +103,10 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 		r.Error(x.c.ErrorText(errMsg))
 		return x.refusalCost(spec)
 	}
+	if spec.IsWrite() && !x.chargeUndo(spec, args) {
+		r.Error(x.oomReply())
+		return 0
+	}
 	cost := x.estimate(spec, args)
 	if spec.IsWrite() && !x.wrote {
 		x.wrote = true

@@ -147,3 +147,32 @@ func TestCopiesAfterAScriptCountTowardTheLimitExceptInOldLogEntries(t *testing.T
 		require.Equal(t, !deferred, ctx.Head([]byte("other")).Exists(), "format %d", format)
 	}
 }
+
+func TestCopiesForARollbackCountTowardTheLimitExceptInOldLogEntries(t *testing.T) {
+	const fill = `for i = 1, 400 do redis.call('SETRANGE', 's' .. i, 3e4, 'x') end
+		for i = 1, 12000 do redis.call('HSET', 'wide', i, string.rep('x', 1e3)) redis.call('HSET', 'narrow', i, 1) end`
+	ctx := &command.Context{Store: store.New(1), Partitions: 1, Table: catalog.Commands}
+	require.Equal(t, "$-1", evalInFormat(ctx, 8, "", fill))
+	isDeferred := func(format int, loop string) bool {
+		ctx.Store.Begin()
+		defer ctx.Store.Rollback()
+		ctx.Format = format
+		ctx.LimitGrowth(command.GrowthLimit{Bytes: 1 << 20})
+		c := limited(format, "EVAL", loop, "0")
+		require.NoError(t, catalog.Commands.Apply(ctx, c.Args, &c.Out))
+		require.Equal(t, !ctx.IsDeferred(), string(c.Out.Buf) == "$-1\r\n", "%s: %s", loop, c.Out.Buf)
+		return ctx.IsDeferred()
+	}
+	for loop, fits := range map[string]bool{
+		"for i = 1, 400 do redis.call('SETBIT', 's' .. i, 0, 1) end":     false,
+		"for i = 1, 400 do redis.call('SETBIT', 's' .. i % 9, i, 1) end": true,
+		"for i = 1, 400 do redis.call('EXPIRE', 's' .. i, 100) end":      true,
+		"for i = 1, 400 do redis.call('SETNX', 's1', 1) end":             true,
+		"for i = 1, 400 do redis.call('DEL', 's' .. i) end":              true,
+		"for i = 1, 12000, 2 do redis.call('HDEL', 'wide', i) end":       false,
+		"for i = 1, 12000, 2 do redis.call('HDEL', 'narrow', i) end":     true,
+	} {
+		require.Equal(t, !fits, isDeferred(8, loop), loop)
+		require.False(t, isDeferred(7, loop), loop)
+	}
+}

@@ -1,0 +1,93 @@
+package command
+
+import "github.com/ringkv/ringkv/internal/kv/storage/store"
+
+// Until a script or its transaction ends, the store keeps the previous state of all that it has changed, which can be as large as the data.
+// The real size differs between replicas, so the outcome of a log entry can depend only on this estimate.
+
+const (
+	undoKeyBytes = 128
+	// undoLeafBytes is the size of a tree leaf, which the first change of one of its elements copies.
+	undoLeafBytes = 2 << 10
+	// maxCopiedString is the length above which the store changes a string in place, and saves only the old bytes.
+	maxCopiedString = 64 << 10
+	// smallUndo is the estimate up to which it is not worth finding out whether a collection is smaller than that.
+	smallUndo = 256 << 10
+)
+
+// undoEstimate adds up the memory that a rollback needs.
+type undoEstimate struct {
+	revision uint64 // of the store before the first write
+	bytes    int64
+	trees    map[string]treeEstimate
+
+	// pending is for the values of the last write. It counts only if that changes something, because the next one would count them again.
+	pending   int64
+	pendingAt uint64 // the revision before that write
+}
+
+type treeEstimate struct {
+	bytes int64
+	size  int64 // of the collection, or 0 if it has not been measured
+}
+
+// CountUndo counts a write of a script that is about to run under a GrowthLimit. It returns by how much that has raised the estimate
+// above free bytes.
+func (c *Context) CountUndo(spec *Spec, args [][]byte, free int64) (excess int64) {
+	u, st := &c.growth.undo, c.Store
+	before := max(u.bytes, free)
+	if st.Revision() != u.pendingAt {
+		u.bytes += u.pending
+	}
+	u.pending, u.pendingAt = 0, st.Revision()
+	copiesValues := spec.Group != "generic" && !spec.IgnoresValues(args) // otherwise the old value is moved or freed
+	for _, keys := range spec.KeySpecs {
+		first, last, step := keys.Find(args)
+		for i := first; i <= last && keys.Flags&KeyRO == 0; i += step {
+			u.addKey(st, args[i], copiesValues, len(args)-i-1)
+		}
+	}
+	return max(u.bytes-before, 0)
+}
+
+// addKey counts a change of a key. operands is the number of arguments after it.
+func (u *undoEstimate) addKey(st *store.Store, key []byte, copiesValue bool, operands int) {
+	it, _ := st.Head(key)
+	if !it.Exists() {
+		return
+	}
+	isFirst := it.Version <= u.revision
+	if isFirst {
+		u.pending += undoKeyBytes
+	}
+	switch {
+	case !copiesValue:
+	case !it.HasTrees():
+		if isFirst && it.Len() <= maxCopiedString {
+			u.pending += int64(st.ValueLen(key))
+		}
+	case it.Kind != store.List && it.Kind != store.Stream: // those mostly change at their ends
+		u.addLeaves(st, key, it, undoLeafBytes*int64(max(operands, 1)))
+	}
+}
+
+// addLeaves counts leaves of a collection, but not many more than it has.
+func (u *undoEstimate) addLeaves(st *store.Store, key []byte, it store.Item, bytes int64) {
+	if u.bytes+bytes <= smallUndo {
+		u.bytes += bytes
+		return
+	}
+	before := u.trees[string(key)]
+	after := treeEstimate{bytes: before.bytes + bytes, size: before.size}
+	if after.size == 0 && after.bytes > smallUndo/16 {
+		after.size = st.LogicalSizeOf(key, it)
+	}
+	if after.size > 0 {
+		after.bytes = max(min(after.bytes, after.size), before.bytes)
+	}
+	if u.trees == nil {
+		u.trees = map[string]treeEstimate{}
+	}
+	u.trees[string(key)] = after
+	u.bytes += after.bytes - before.bytes
+}
