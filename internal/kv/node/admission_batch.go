@@ -33,8 +33,9 @@ type batchAdmission struct {
 	// pending is what the writes in flight and the admitted ones may add to keys that a later write copies.
 	pending int64
 
-	loads  coldLoads
-	loaded int64 // by the admitted writes
+	loads  sizes // see refuseLargeColdWrites
+	copies sizes // see measureCopies
+	copied int64 // by the admitted writes
 }
 
 // Admit implements replica.Gate.
@@ -46,6 +47,9 @@ func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) replica
 		var cold []*replica.Request
 		writes, cold, b.loads = a.refuseLargeColdWrites(r, writes)
 		b.result.Refused = append(b.result.Refused, cold...)
+	}
+	if a.spill != nil || a.isSmall() {
+		b.copies = measureCopies(r, writes)
 	}
 	mayAppend := !a.volume.logLimitReached() && !a.ledger.IsSpillBehind()
 	if !mayAppend || !b.admitAll(writes) {
@@ -139,11 +143,11 @@ func (b *batchAdmission) meteredGrowth(c *command.Call, d capacity.Demand) int64
 
 // admitAll admits the whole batch if it is ordinary and all nodes have ample room, and reports whether it did.
 func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
-	if b.loads.total.All > maxBatchLoad {
+	if b.copies.total > maxBatchCopies {
 		return false
 	}
 	var logged, scripts, copies int64
-	bytes := b.loads.total.Cold
+	bytes := b.loads.total
 	for _, req := range writes {
 		size := int64(batch.CommandSize(req.Call.Args))
 		if logged += size; size >= capacity.LargeEntry || b.volume.isDownToReserve(size) || req.Delay.Deferrals > 0 || storesArguments(req) {
@@ -189,9 +193,9 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 		decides := req.Call.Spec.Step == command.StepDecide || req.Call.Spec.Step == command.StepCommit
 		// Deletes take log space too, so they also wait for the snapshot. They are admitted when they are overdue.
 		needsSnapshot := !mayAppend && !decides && !req.Delay.Urgency(b.now).Overdue
-		load := b.loads.byWrite[req].All
-		loadsTooMuch := load > 0 && b.loaded > 0 && b.loaded+load > maxBatchLoad
-		mustWait := len(result.Waiting) > 0 || needsSnapshot || loadsTooMuch
+		copied := b.copies.byWrite[req]
+		copiesTooMuch := copied > 0 && b.copied > 0 && b.copied+copied > maxBatchCopies
+		mustWait := len(result.Waiting) > 0 || needsSnapshot || copiesTooMuch
 		if mustWait && (req.Call.Spec.Flags&command.Priority == 0 || b.isBulkStep(req.Call)) {
 			result.Waiting = append(result.Waiting, req)
 			continue
@@ -213,7 +217,7 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 			result.Refused = append(result.Refused, req)
 		default:
 			result.Admitted, b.logged = append(result.Admitted, req), b.logged+size
-			b.loaded += load
+			b.copied += copied
 			if isLimited(req.Call) {
 				if b.scripts += size; v.IsFarOverLimit() {
 					limit = noGrowth
@@ -279,7 +283,7 @@ func (b *batchAdmission) reserve(req *replica.Request) (v capacity.Verdict, limi
 		b.result.Bytes += b.pending
 	}
 	d := demandOf(b.partition, b.replica.State(), req.Call)
-	d.Growth = max(d.Growth, b.loads.byWrite[req].Cold)
+	d.Growth = max(d.Growth, b.loads.byWrite[req])
 	if req.Delay.Deferrals > 0 && b.scripts == 0 && isLimited(req.Call) {
 		// The room is about to grow, so the limit cannot be final. The script has one attempt, and then waits for the room.
 		u := req.Delay.Urgency(b.now)

@@ -13,8 +13,9 @@ import (
 // replica builds the reply. A pop may therefore return only 1/coldPopShare of the memory limit from the volume.
 const coldPopShare, minColdPopBytes = 8, 8 << 20
 
-// refuseLargeColdWrites removes the writes that return or copy too much cold data, and sets their errors. It reuses the slice.
-func (a *admission) refuseLargeColdWrites(r *replica.Replica, writes []*replica.Request) (others, refused []*replica.Request, l coldLoads) {
+// refuseLargeColdWrites removes the writes that return or copy too much cold data, and sets their errors. It reuses the slice. l has the
+// cold values that the others need. Those stay in memory, so they count as growth.
+func (a *admission) refuseLargeColdWrites(r *replica.Replica, writes []*replica.Request) (others, refused []*replica.Request, l sizes) {
 	limit := a.ledger.Usage().Limit
 	if limit == 0 {
 		return writes, nil, l
@@ -42,7 +43,7 @@ type coldCheck struct {
 	store     *store.Store
 	popLimit  int64
 	cold      int64 // of the partition, with the copies so far
-	loads     *coldLoads
+	loads     *sizes
 }
 
 // refusal returns the error reply for a write, or "". A copy shares its source's files, but needs its own space in a new replica.
@@ -57,7 +58,7 @@ func (c *coldCheck) refusal(req *replica.Request) string {
 			return c.message(v)
 		}
 	}
-	c.loads.add(req, load)
+	c.loads.add(req, load.Cold)
 	if !c.store.Tiering.HasColdLeaves() || req.MayHaveExecuted() {
 		return ""
 	}
@@ -72,25 +73,4 @@ func (c *coldCheck) refusal(req *replica.Request) string {
 		c.cold += bytes
 	}
 	return ""
-}
-
-// maxBatchLoad limits the values that the writes of one log entry may have to load. A replica holds them all while it applies the entry.
-const maxBatchLoad = 4 << 20
-
-// coldLoads has the values that the writes in a batch need. The cold ones stay in memory, so they count as growth.
-type coldLoads struct {
-	byWrite map[*replica.Request]command.ValueBytes
-	total   command.ValueBytes
-}
-
-func (l *coldLoads) add(req *replica.Request, bytes command.ValueBytes) {
-	if bytes.All == 0 {
-		return
-	}
-	if l.byWrite == nil {
-		l.byWrite = map[*replica.Request]command.ValueBytes{}
-	}
-	l.byWrite[req] = bytes
-	l.total.All += bytes.All
-	l.total.Cold += bytes.Cold
 }

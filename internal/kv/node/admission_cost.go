@@ -10,14 +10,14 @@ import (
 // refuseCostly removes the writes that would take too long, or for which a replica lacks the working memory. Once such a write was in the
 // log, it would kill every replica, and again after each restart. reserved is the Cost.Lasting of the others.
 func (a *admission) refuseCostly(r *replica.Replica, writes []*replica.Request) (others, refused []*replica.Request, reserved int64) {
-	// In a larger pod, copies of the largest values always fit, and ordinary writes need no lookup.
-	spare := a.spareBytes.Load()
-	countsValues := spare > 0 && spare < 2*command.MaxValueBytes
+	countsValues := a.isSmall()
 	others = writes[:0]
 	for _, req := range writes {
 		lasting, refusal := int64(0), ""
 		if mayBeRefused(req) {
 			lasting, refusal = a.admitCost(r, req.Call, countsValues)
+		} else if countsValues && needsCapacity(req) {
+			refusal = a.checkStep(r, req.Call)
 		}
 		if refusal == "" {
 			reserved += lasting
@@ -29,6 +29,12 @@ func (a *admission) refuseCostly(r *replica.Replica, writes []*replica.Request) 
 		refused = append(refused, req)
 	}
 	return others, refused, reserved
+}
+
+// isSmall reports whether copies of values may not fit into the pod. In a larger one, ordinary writes need no lookup.
+func (a *admission) isSmall() bool {
+	spare := a.spareBytes.Load()
+	return spare > 0 && spare < 2*command.MaxValueBytes
 }
 
 // mayBeRefused reports whether a write comes from a client, and has not been executed.
@@ -62,7 +68,60 @@ func (a *admission) admitCost(r *replica.Replica, c *command.Call, countsValues 
 	return cost.Lasting, ""
 }
 
+// checkStep returns the error reply for a first step of a cross-partition transaction that changes too many long strings, or "".
+func (a *admission) checkStep(r *replica.Replica, c *command.Call) (refusal string) {
+	if c.Spec.Step != command.StepLock && c.Spec.Step != command.StepDecide {
+		return ""
+	}
+	var bytes int64
+	r.State().View(func(st *store.Store) { bytes = c.StepMemory(st) })
+	if bytes <= capacity.MinWorkingBytes {
+		return ""
+	}
+	v := a.ledger.CheckWorking(a.clock.Monotonic(), r.Partition(), bytes, 0)
+	if v.Outcome == capacity.Admit {
+		return ""
+	}
+	return a.message(v)
+}
+
 func costOf(r *replica.Replica, c *command.Call, countsValues bool) (cost command.Cost) {
 	r.State().Peek(func(st *store.Store) { cost = c.Cost(st, countsValues) })
 	return cost
+}
+
+// maxBatchCopies limits the values that the writes of one log entry may load or copy. A replica holds them all while it applies the entry.
+const maxBatchCopies = 4 << 20
+
+// measureCopies returns what each write of a batch adds to those values.
+func measureCopies(r *replica.Replica, writes []*replica.Request) (copies sizes) {
+	if len(writes) < 2 {
+		return copies
+	}
+	seen := map[string]bool{}
+	r.State().View(func(st *store.Store) {
+		for _, req := range writes {
+			if req.Call.Spec.Step == command.NoStep {
+				copies.add(req, req.Call.CopiedBytes(st, seen))
+			}
+		}
+	})
+	return copies
+}
+
+// sizes has a number of bytes for some writes of a batch.
+type sizes struct {
+	byWrite map[*replica.Request]int64
+	total   int64
+}
+
+func (s *sizes) add(req *replica.Request, bytes int64) {
+	if bytes == 0 {
+		return
+	}
+	if s.byWrite == nil {
+		s.byWrite = map[*replica.Request]int64{}
+	}
+	s.byWrite[req] = bytes
+	s.total += bytes
 }

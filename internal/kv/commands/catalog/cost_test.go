@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
@@ -76,21 +77,33 @@ func TestPatternsInOldLogEntriesHaveNoLimit(t *testing.T) {
 	require.Equal(t, "*0\r\n", runLine(t, c, keys))
 }
 
-func TestTransactionsThatMayBeUndoneCountEveryStringThatTheyChange(t *testing.T) {
+func TestTransactionsCountEveryStringThatTheyChange(t *testing.T) {
 	c := catalogtest.NewContext()
-	memoryWith := func(lines ...string) int64 {
-		for i := range 10 {
-			runLine(t, c, fmt.Sprint("SETRANGE k", i, " 99999 x"))
-			lines = append(lines, fmt.Sprint("SETBIT k", i, " 0 1"), fmt.Sprint("SETBIT k", i, " 1 1"))
-		}
-		var transaction command.Transaction
-		for _, line := range lines {
-			call := catalogtest.Call(t, line)
+	var transaction command.Transaction
+	for i := range 10 {
+		runLine(t, c, fmt.Sprint("SETRANGE k", i, " 99999 x"))
+		for bit := range 2 {
+			call := catalogtest.Call(t, fmt.Sprint("SETBIT k", i, " ", bit, " 1"))
 			transaction.Add(call.Spec, call.Args, 2)
 		}
-		spec, args := transaction.Command(nil)
-		return command.NewCall(spec, args, 2).Cost(c.Store, true).Memory
 	}
-	require.EqualValues(t, 100_000, memoryWith())
-	require.EqualValues(t, 1_100_000, memoryWith("JSON.TYPE a", "JSON.TYPE b"))
+	spec, args := transaction.Command(nil)
+	require.EqualValues(t, 1_000_000, command.NewCall(spec, args, 2).Cost(c.Store, true).Memory)
+}
+
+func TestABatchCountsEachCopiedValueOnce(t *testing.T) {
+	c, seen := contextWithMembers(t), map[string]bool{}
+	var copied []int64
+	for _, line := range []string{"SET b x", "STRLEN b", "EXPIRE b 10", "SETBIT b 0 1"} {
+		copied = append(copied, catalogtest.Call(t, line).CopiedBytes(c.Store, seen))
+	}
+	require.Equal(t, []int64{0, 0, 1_000_001, 0}, copied)
+}
+
+func TestALockCountsAllItsStringsButTheLongest(t *testing.T) {
+	c := contextWithMembers(t)
+	runLine(t, c, "SETRANGE c 99999 x")
+	runLine(t, c, "SETRANGE d 9999 x")
+	lock := catalogtest.Args("ringkv.lockmore id lock program b c d s none")
+	require.EqualValues(t, 110_000, command.NewCall(catalog.Commands.Lookup(lock[0]), lock, 2).StepMemory(c.Store))
 }

@@ -88,6 +88,30 @@ func (c *Call) ValueBytes(st *store.Store) (sum ValueBytes) {
 	return sum
 }
 
+// CopiedBytes returns the size of the values that a write may load, or copy because a snapshot is open, including the declared keys of
+// scripts. It skips the keys in seen, and adds the others. The caller must hold the store's read lock.
+func (c *Call) CopiedBytes(st *store.Store, seen map[string]bool) (sum int64) {
+	add := func(s *Spec, args [][]byte) {
+		if !s.IsWrite() || s.replacesValues(args) {
+			return
+		}
+		s.AnyKey(args, func(key []byte) bool {
+			it, _ := st.Head(key)
+			if it.Len() >= minLoadBytes && !seen[string(key)] {
+				seen[string(key)] = true
+				sum += int64(it.Len())
+			}
+			return false
+		})
+	}
+	if c.Spec.Program == nil {
+		add(c.Spec, c.Args)
+	} else {
+		c.Spec.forEachCommand(c.Args, add)
+	}
+	return sum
+}
+
 // popCount returns the count argument of a pop, or 0 if the command has none.
 func (s *Spec) popCount(args [][]byte) int64 {
 	switch s.Name {

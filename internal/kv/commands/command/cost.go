@@ -207,18 +207,14 @@ func (c *Call) Cost(st *store.Store, countsValues bool) (most Cost) {
 	} else {
 		c.Spec.forEachCommand(c.Args, add)
 		if countsValues {
-			most.Memory += c.Spec.undoBytes(st, c.Args)
+			most.Memory = max(most.Memory, c.Spec.changedStringBytes(st, c.Args))
 		}
 	}
 	return most
 }
 
-// undoBytes returns the size of the strings that a transaction changes, if it keeps copies of them all for a rollback.
-func (s *Spec) undoBytes(st *store.Store, args [][]byte) (bytes int64) {
-	isTentative := s.MayAccessUndeclared
-	if !isTentative && !s.IsDeferrable(args) && !s.sharesWork(args) {
-		return 0
-	}
+// changedStringBytes returns the size of the strings that a transaction changes. A snapshot or a rollback may need them all as they were.
+func (s *Spec) changedStringBytes(st *store.Store, args [][]byte) (bytes int64) {
 	saved := map[string]bool{}
 	s.forEachCommand(args, func(s *Spec, args [][]byte) {
 		if s.IsWrite() && s.Group != "generic" && s.WhenFull == nil && !s.replacesValues(args) {
@@ -233,6 +229,24 @@ func (s *Spec) undoBytes(st *store.Store, args [][]byte) (bytes int64) {
 		}
 	})
 	return bytes
+}
+
+// StepMemory returns the bytes that a step of a cross-partition transaction may make a replica copy. A lock stands for the writes that
+// follow it and cannot be refused, so it counts all its strings but the longest. The caller must hold the store's read lock.
+func (c *Call) StepMemory(st *store.Store) int64 {
+	if c.Spec.Step == StepDecide {
+		return c.Spec.changedStringBytes(st, c.Args)
+	}
+	var total, longest int64
+	c.Spec.AnyKey(c.Args, func(key []byte) bool {
+		it, _ := st.Head(key)
+		if it.Kind == store.String && it.Len() >= minLoadBytes {
+			total += int64(it.Len())
+			longest = max(longest, int64(it.Len()))
+		}
+		return false
+	})
+	return total - longest
 }
 
 // CostOf returns the cost of a single command, without the copies of large values.

@@ -98,6 +98,9 @@ func (c *Context) ExceedGrowth() (refusal string) {
 	return ErrOOM // never sent
 }
 
+// StopTransaction makes ExceedGrowth apply to the whole transaction of the running script.
+func (c *Context) StopTransaction() { c.growth.stopped = true }
+
 // IsDeferred reports whether the last command passed to Table.Apply was deferred.
 func (c *Context) IsDeferred() bool { return c.growth.deferred }
 

@@ -168,23 +168,23 @@ func (x *execution) chargeMessage(size int64) bool {
 	if !isLimited || charged <= 0 || !x.c.Allows(formats.BoundedWork) {
 		return true
 	}
-	return x.chargeGrowth(charged)
+	x.grown += charged
+	x.outOfMemory = x.outOfMemory || x.grown-x.replaced.bytes > x.allowedGrowth()
+	return !x.outOfMemory
 }
 
 // chargeUndo counts what a write copies for a rollback, and reports whether that fits. As much as the script's memory limit is free, so
-// that scripts can remove data from a full node. The rest counts as growth.
+// that scripts can remove data from a full node. The rest must fit beside the script's growth.
 func (x *execution) chargeUndo(spec *command.Spec, args [][]byte) bool {
 	_, isLimited := x.c.GrowthLeft()
 	if !isLimited || !x.c.Allows(formats.BoundedWork) {
 		return true
 	}
-	excess := x.c.CountUndo(spec, args, x.limits.memoryBytes())
-	return excess == 0 || x.chargeGrowth(excess)
-}
-
-// chargeGrowth counts memory that is not data as growth, and reports whether it fits.
-func (x *execution) chargeGrowth(bytes int64) bool {
-	x.grown += bytes
-	x.outOfMemory = x.outOfMemory || x.grown-x.replaced.bytes > x.allowedGrowth()
-	return !x.outOfMemory
+	excess := x.c.CountUndo(spec, args) - x.limits.memoryBytes()
+	if excess <= 0 || excess+x.grown-x.replaced.bytes <= x.allowedGrowth() {
+		return true
+	}
+	x.outOfMemory = true
+	x.c.StopTransaction()
+	return false
 }

@@ -176,3 +176,20 @@ func TestCopiesForARollbackCountTowardTheLimitExceptInOldLogEntries(t *testing.T
 		require.False(t, isDeferred(7, loop), loop)
 	}
 }
+
+func TestScriptsOfATransactionShareTheirCopiesAndFailTogether(t *testing.T) {
+	ctx := &command.Context{Store: store.New(1), Partitions: 1, Format: 8}
+	var tx command.Transaction
+	for i := range 12 {
+		key := string(rune('a' + i))
+		ctx.Store.Set([]byte(key), make([]byte, 1<<20), 0)
+		script := limited(8, "EVAL", "return redis.call('APPEND', KEYS[1], 'x')", "1", key)
+		tx.Add(script.Spec, script.Args, 2)
+	}
+	_, args := tx.Command(nil)
+	ctx.LimitGrowth(command.GrowthLimit{Bytes: 1 << 20, Refusal: "OOM"})
+	r := command.Reply{Proto: 2}
+	require.NoError(t, catalog.Commands.Apply(ctx, args, &r))
+	require.Equal(t, "-OOM\r\n", string(r.Buf))
+	require.Equal(t, 1<<20, ctx.Store.ValueLen([]byte("a")))
+}
