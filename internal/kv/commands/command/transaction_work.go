@@ -25,7 +25,14 @@ const ErrTransactionTooLong = "ERR the transaction would take too long, and noth
 type WorkLimit struct {
 	isSet bool
 	left  int64
+	// In a log entry, the work of reads can differ between replicas, for example with math.random. They have a limit of their own, and only
+	// they fail if they exceed it.
+	isLogged  bool
+	readsLeft int64
 }
+
+// errReadTooLong is the reply to such a read.
+const errReadTooLong = "ERR the reads of the transaction would take too long: put fewer scripts or JSON commands into one transaction"
 
 // NewWorkLimit returns the limit for a transaction with that many commands.
 func NewWorkLimit(commands int) WorkLimit {
@@ -53,23 +60,38 @@ func (c *Context) CountSteps(steps int64) {
 
 // ExecuteCounted is ExecuteWithin for a transaction that may have a WorkLimit. It reports whether the transaction may continue.
 func (c *Context) ExecuteCounted(spec *Spec, args [][]byte, r *Reply) bool {
-	if !c.WorkLimit.isSet {
+	l := &c.WorkLimit
+	switch {
+	case !l.isSet || !spec.countsWork():
 		c.ExecuteWithin(spec, args, r)
-		return true
+	case !l.isLogged || spec.IsWrite():
+		c.countWork(spec, args, r)
+	case l.readsLeft < 0:
+		r.Error(errReadTooLong)
+	default:
+		l.left, l.readsLeft = l.readsLeft, l.left
+		c.countWork(spec, args, r)
+		l.left, l.readsLeft = l.readsLeft, l.left
 	}
+	return !l.IsExceeded()
+}
+
+// countWork executes a command that countsWork. A script counts its own steps.
+func (c *Context) countWork(spec *Spec, args [][]byte, r *Reply) {
 	c.DocumentWork = nil
 	c.ExecuteWithin(spec, args, r)
-	if spec.Group == "json" { // a script counts its own commands
+	if spec.Group == "json" {
 		c.CountSteps(c.DocumentWork.Done() / documentWorkPerStep)
 	}
-	return !c.WorkLimit.IsExceeded()
 }
+
+func (s *Spec) countsWork() bool { return s.Group == "json" || s.Group == "scripting" }
 
 // sharesWork reports whether a program has more than one command that counts toward a WorkLimit.
 func (s *Spec) sharesWork(args [][]byte) bool {
 	counted := 0
 	s.forEachCommand(args, func(s *Spec, _ [][]byte) {
-		if s.Group == "json" || s.Group == "scripting" {
+		if s.countsWork() {
 			counted++
 		}
 	})
@@ -84,6 +106,7 @@ func (p Program) runWithinLimit(c *Context, args [][]byte, r *Reply) {
 		return
 	}
 	c.WorkLimit = NewWorkLimit(p.count)
+	c.WorkLimit.isLogged, c.WorkLimit.readsLeft = spec.IsWrite(), c.WorkLimit.left
 	defer func() { c.WorkLimit = WorkLimit{} }() // also if a cold value ends the attempt
 	before := c.savepoint(spec.IsWrite(), r)
 	p.Run(c, r)

@@ -49,7 +49,7 @@ func TestSlowScriptsOfATransactionShareOneLimitAcrossPartitions(t *testing.T) {
 
 func TestATransactionThatTakesTooLongIsUndone(t *testing.T) {
 	c := clusterWithDocument(t, 1)
-	for _, slow := range []*command.Call{c.slowScript(), c.call("JSON.STRLEN a " + manyMatches)} {
+	for _, slow := range []*command.Call{c.slowScript(), c.call("JSON.TOGGLE a " + manyMatches)} {
 		require.Equal(t, "-"+command.ErrTransactionTooLong, c.direct(c.afterIncrement(slow, 30)))
 		require.Equal(t, ":0", c.direct(c.call("EXISTS b")))
 	}
@@ -58,6 +58,14 @@ func TestATransactionThatTakesTooLongIsUndone(t *testing.T) {
 
 	c.partitions[0].Format = formats.BoundedWork - 1
 	require.Equal(t, "*6 :2 :1 :1 :1 :1 :1", c.direct(c.afterIncrement(c.slowScript(), 5)), "old entries have no such limit")
+}
+
+func TestReadsCannotUndoALoggedTransaction(t *testing.T) {
+	c := clusterWithDocument(t, 1)
+	reply := c.direct(c.afterIncrement(c.call("JSON.STRLEN a "+manyMatches), 30))
+	require.True(t, strings.HasPrefix(reply, "*31 :1 *401 :100000"), "%.50s", reply)
+	require.Contains(t, reply, "ERR the reads of the transaction would take too long")
+	require.Equal(t, ":1", c.direct(c.call("EXISTS b")))
 }
 
 func TestManyShortScriptsFitIntoATransaction(t *testing.T) {
