@@ -13,7 +13,7 @@ const (
 	// stepsPerCommand is what each command adds to the limit of its transaction. Some clients send every pipeline as a transaction, and
 	// this is more than a job queue's script takes.
 	stepsPerCommand = 5000
-	// documentWorkPerStep makes the limit of a JSON command a little less than that of a script.
+	// documentWorkPerStep makes the limit of a JSON command a little less than MaxSteps.
 	documentWorkPerStep = 32
 )
 
