@@ -82,6 +82,9 @@ func (m *machine) endSlice() {
 	if w.now >= m.throttledUntil {
 		return
 	}
+	if m.running() != nil {
+		w.oracle.inspectProcess(m.process) // its periodic inspections can miss every slice
+	}
 	if p := m.process; p != nil {
 		p.pausedUntil = max(p.pausedUntil, w.now+int64(cpuPeriod-cpuSlice))
 	}
