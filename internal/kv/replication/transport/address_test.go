@@ -40,8 +40,9 @@ func TestRestartedPeersFindEachOtherThroughAThird(t *testing.T) {
 	for _, n := range []*testNode{a, b, c} {
 		n.SetPeers(map[cluster.NodeID]string{a.id: a.address(), b.id: b.staleName(), c.id: c.staleName()})
 	}
-	b.waitLinked(c)
-	c.waitLinked(b)
+	isDirect := func(link PeerStats) bool { return link.Linked && link.Relay == "" }
+	areDirect := func() bool { return isDirect(b.Stats().Peers[c.id]) && isDirect(c.Stats().Peers[b.id]) }
+	require.Eventually(t, areDirect, waitTimeout, time.Millisecond)
 }
 
 func TestHintConnectsPeersThatDNSDoesNot(t *testing.T) {
