@@ -16,6 +16,8 @@ type column struct {
 	cell  func(health.Row) string
 }
 
+var manualCommands = health.Commands{Program: "kubectl kv ", Namespace: "NAMESPACE", Object: "kvcluster/NAME"}
+
 var (
 	conditionColumn = column{"Condition", func(r health.Row) string { return "`" + r.Condition + "`" }}
 	reasonColumn    = column{"Reason", func(r health.Row) string {
@@ -23,7 +25,10 @@ var (
 	}}
 	meaningColumn = column{"Meaning", func(r health.Row) string { return r.Meaning }}
 	adviceColumn  = column{"What to do", func(r health.Row) string {
-		advice := health.Commands{Program: "kubectl kv "}.Expand(cmp.Or(r.Advice, "follow the message"))
+		advice := manualCommands.Expand(cmp.Or(r.Advice, "follow the message"))
+		if strings.HasPrefix(advice, "`") { // a command
+			return advice
+		}
 		end := strings.IndexFunc(advice, unicode.IsLetter) + 1 // the advice may begin with a link
 		return strings.ToUpper(advice[:end]) + advice[end:]
 	}}
@@ -44,6 +49,7 @@ func reasonsPage(file string) (string, error) {
 		"Backups":     renderReasons(health.Backups, reasonColumn, adviceColumn),
 		"Restores":    renderReasons(health.Restores, reasonColumn, adviceColumn),
 		"Standbys":    renderReasons(health.Standbys, reasonColumn, meaningColumn, adviceColumn),
+		"Situations":  renderReasons(health.Situations, meaningColumn, adviceColumn),
 	} {
 		mark := "<!-- generated: health." + name + " -->\n\n"
 		before, rest, _ := strings.Cut(page, mark)

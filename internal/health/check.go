@@ -29,9 +29,7 @@ func Check(o Observation, commands Commands) []Finding {
 		o.checkMemory(), o.checkNodeProblems(), o.checkFormat(),
 	)
 	for i, f := range findings {
-		if f.Advice == "" {
-			findings[i].Advice = commands.Advice(f.Reason)
-		}
+		findings[i] = commands.Advise(f)
 	}
 	return findings
 }
@@ -82,9 +80,7 @@ func (o Observation) checkNodeProblems() (found []Finding) {
 		for _, r := range n.Status.Replicas {
 			if r.State == cluster.ReplicaQuarantined {
 				f := Problemf(NodeProblems, "the replica of partition %d on %s is damaged: %s", r.Partition, n.Name, r.Reason)
-				f.Advice = "the replica is rebuilt automatically; check the node's disk (for details, stop the node and run kvctl wal verify " +
-					"on its volume)"
-				found, covered = append(found, f), append(covered, r.QuarantineProblem())
+				found, covered = append(found, f.In(ReplicaDamaged)), append(covered, r.QuarantineProblem())
 			}
 		}
 		for _, problem := range n.Status.Problems {
@@ -106,8 +102,7 @@ func (o Observation) checkFormat() []Finding {
 	case o.Format == 0, len(o.Nodes) == 0, slices.ContainsFunc(o.Nodes, isOld):
 	case slices.ContainsFunc(o.Nodes, waitsForStandby):
 		f := Notef(FormatHeld, "the cluster still writes log format %d, because its standby could not follow a newer one", o.Format)
-		f.Advice = "upgrade the standby, and finalize its upgrade"
-		return []Finding{f}
+		return []Finding{f.In(StandbyOutdated)}
 	case o.HoldFormat:
 		return []Finding{Notef(FormatHeld,
 			"the upgrade is not finalized: the cluster still writes log format %d, and rejects commands that need a newer one", o.Format)}

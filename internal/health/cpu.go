@@ -21,6 +21,5 @@ func (o Observation) checkCPU() []Finding {
 		return nil
 	}
 	f := Notef("", "commands wait for a CPU on %s", units.List(starved, ", "))
-	f.Advice = "raise the CPU limit and request of the nodes, or move other work off that machine"
-	return []Finding{f}
+	return []Finding{f.In(CPUStarved)}
 }

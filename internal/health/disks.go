@@ -36,8 +36,7 @@ func (o Observation) checkDisks() (found []Finding) {
 		found = append(found, Problemf(DisksSlow, "the disk of %s is much slower than others", units.List(slow, ", ")))
 	case len(slow) > 0:
 		f := Notef(DisksSlow, "writes wait for the disk of %s, and no node has a fast one", units.List(slow, ", "))
-		f.Advice = "use faster storage, or write less"
-		found = append(found, f)
+		found = append(found, f.In(AllDisksSlow))
 	}
 	return found
 }

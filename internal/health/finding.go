@@ -1,7 +1,8 @@
 // Package health is the model of a cluster's health that the operator, kvctl and the console share. It does no I/O.
 //
 // A Finding is one thing that is wrong or worth knowing. Its reason selects a Row, which says how severe it is, what it means and what
-// to do. Conditions, doctor and docs/operate/troubleshoot.md all take that from the same row.
+// to do. Conditions, doctor and docs/operate/troubleshoot.md all take that from the same row. A check that knows the cause selects a row of
+// Situations instead.
 //
 // Findings have three sources, because no program sees everything:
 //
@@ -33,6 +34,8 @@ type Finding struct {
 	Problem bool   `json:"problem"`
 	Message string `json:"what"`
 	Advice  string `json:"advice,omitempty"` // empty if no action is needed, or if the message names it
+	// Situation, if it is set, selects the advice instead of Reason; see Situations.
+	Situation string `json:"-"`
 	// StopsWrites is set for a problem that makes writes fail in a partition although it has a leader.
 	StopsWrites bool `json:"-"`
 	// NamesKeys is set if the texts have parts of key names.
@@ -54,6 +57,12 @@ func outagef(reason, format string, args ...any) Finding {
 // Notef returns a finding that is no problem, with a formatted message.
 func Notef(reason, format string, args ...any) Finding {
 	return Finding{Reason: reason, Message: fmt.Sprintf(format, args...)}
+}
+
+// In returns f with a Situation.
+func (f Finding) In(situation string) Finding {
+	f.Situation = situation
+	return f
 }
 
 // FromBlocked returns an obstacle of the coordinator as a problem.

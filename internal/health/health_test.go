@@ -16,7 +16,7 @@ import (
 var (
 	inKubernetes = Commands{Program: "kubectl kv -n shop ", Namespace: "shop", Object: "kvcluster/demo"}
 	local        = Commands{Program: "kvctl "}
-	allTables    = []Table{Problems, Notices, Unprotected, Normal, Backups, Restores, Standbys}
+	allTables    = []Table{Problems, Notices, Unprotected, Normal, Backups, Restores, Standbys, Situations}
 )
 
 // stringConstants returns the values of the string constants in a file that have the given type, or none if that is "".
@@ -33,7 +33,7 @@ func stringConstants(t *testing.T, file, typeName string) (values []string) {
 			declared = ident.Name
 		}
 		literal, ok := spec.Values[0].(*ast.BasicLit)
-		if ok && declared == typeName {
+		if ok && declared == typeName && spec.Names[0].IsExported() {
 			value, err := strconv.Unquote(literal.Value)
 			require.NoError(t, err)
 			values = append(values, value)
@@ -46,6 +46,7 @@ func stringConstants(t *testing.T, file, typeName string) (values []string) {
 func TestEveryReasonHasARow(t *testing.T) {
 	for file, typeName := range map[string]string{
 		"reasons.go":                            "",
+		"table_situations.go":                   "",
 		"../kv/cluster/coordinator/decision.go": "Reason",
 		"../kv/cluster/backup.go":               "BackupReason",
 		"../kv/cluster/origin.go":               "BackupReason",
@@ -54,6 +55,12 @@ func TestEveryReasonHasARow(t *testing.T) {
 		for _, reason := range stringConstants(t, file, typeName) {
 			require.NotNil(t, lookup(reason), "%s of %s", reason, file)
 		}
+	}
+}
+
+func TestNoSituationIsAlsoAReason(t *testing.T) {
+	for i, row := range Situations {
+		require.Same(t, &Situations[i], lookup(row.Reason), row.Reason)
 	}
 }
 
@@ -68,10 +75,13 @@ func TestNoRowIsShadowedInItsTable(t *testing.T) {
 }
 
 func TestAdviceIsPlainText(t *testing.T) {
+	onlyInKubernetes := []string{PodChanging, ClaimUnbound, MachineDown, MachineCordoned, ToolCutOff}
 	for _, table := range allTables {
 		for _, row := range table {
 			require.NotRegexp(t, "PROGRAM|KUBECTL|OBJECT|[`\\[]", inKubernetes.Advice(row.Reason, table))
-			require.NotRegexp(t, "PROGRAM|KUBECTL|OBJECT|[`\\[]|kubectl", local.Advice(row.Reason, table))
+			if !slices.Contains(onlyInKubernetes, row.Reason) {
+				require.NotRegexp(t, "PROGRAM|KUBECTL|OBJECT|[`\\[]|kubectl", local.Advice(row.Reason, table))
+			}
 		}
 	}
 	require.Equal(t, "reattach a volume or restore a backup; if you do not need the data, start over; see ringkv's "+
@@ -92,6 +102,11 @@ func TestOnlyReviewedAdviceGivesUpData(t *testing.T) {
 		VolumeAbandoned, "CopiesDiffer", // the data is no longer used, or is still in the backup
 		ReplicasColocated, // replacevolume waits until all other replicas are in sync
 		"SwitchingOver",   // the former primary has all writes
+		// Situations:
+		MajorityDown, MajorityGone, // recover shows the loss first
+		NodeAbandoned,
+		// Both commands refuse unless the other replicas have a quorum.
+		ProcessExited, PodSilent, MachineDeleted, VolumeMachineDown, MachineCordoned, DrainBlocked,
 	}
 	const givesUp = `replacevolume|emptymachine|PROGRAM recover|start over|start-over|fail ?over|fail-over|empty volume|directory away`
 	for _, row := range slices.Concat(allTables...) {

@@ -33,7 +33,7 @@ func (t Table) index(reason string) int {
 
 // lookup returns the row of a reason, or nil. It prefers the given tables, and then what the reason means in Ready and Degraded.
 func lookup(reason string, preferred ...Table) *Row {
-	for _, table := range append(preferred, Problems, Normal, Restores, Backups, Notices, Unprotected, Standbys) {
+	for _, table := range append(preferred, Problems, Normal, Restores, Backups, Notices, Unprotected, Standbys, Situations) {
 		i := table.index(reason)
 		if i >= 0 {
 			return &table[i]

@@ -8,7 +8,10 @@ import (
 // edit is the Row.Kubectl of advice that changes the spec.
 const edit = "edit OBJECT"
 
-const sendClientsToCopy = "[send clients to the copy](recover.md#a-replaced-original)"
+const (
+	sendClientsToCopy = "[send clients to the copy](recover.md#a-replaced-original)"
+	emptyDirectory    = "move the node's data directory away, and restart it"
+)
 
 // Problems has the reasons for which a cluster is degraded or not ready. Its order is their severity: a condition has the first reason
 // that applies.
@@ -37,7 +40,7 @@ var Problems = Table{
 	{Reason: ForeignData, Permanent: true, Meaning: "A volume belongs to another cluster",
 		Advice: "attach the right volume, and keep the present one for its own cluster"},
 	{Reason: VolumeAbandoned, Meaning: "A [recovery](recover.md#a-majority-is-lost-for-good) has continued without these nodes' volumes",
-		Advice: "for each node: `PROGRAM replacevolume NODE`", Local: "move the node's data directory away, and restart it"},
+		Advice: "for each node: `PROGRAM replacevolume NODE`", Local: emptyDirectory},
 	{Reason: VolumeLost, Meaning: "A node restarted with an empty volume",
 		Advice: "check your storage; the replicas are rebuilt automatically"},
 	{Reason: PodsRefused, Meaning: "Kubernetes rejected a pod, or would reject it after a restart",

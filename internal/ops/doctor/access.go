@@ -19,14 +19,14 @@ func (ch *checker) checkAccess() {
 	}
 	for i := range ch.o.Nodes {
 		if n := &ch.o.Nodes[i]; n.Status != nil && n.Status.UsersRevision < newest {
-			ch.problem("check that the node can reach its peers; it then updates its users automatically",
+			ch.problem(health.UsersOutdated,
 				"node %s has an outdated user list (revision %d instead of %d): users deleted or restricted since then still have access to "+
 					"it", n.Name, n.Status.UsersRevision, newest)
 		}
 	}
 	ch.checkLockout(newest)
 	if ch.o.PasswordsDiffer != "" {
-		ch.note(ch.commands.Advice(health.InheritedPasswordsValid), "%s", ch.o.PasswordsDiffer)
+		ch.note(health.InheritedPasswordsValid, "%s", ch.o.PasswordsDiffer)
 	}
 	ch.checkClientPorts()
 	ch.checkPeerPorts()
@@ -42,20 +42,17 @@ func (ch *checker) checkLockout(revision uint64) {
 		return
 	}
 	status := ch.o.Nodes[i].Status
-	advice := func(user string) string {
-		switch {
-		case status.Standby != nil && !status.Standby.Writable:
-			return "run doctor on the primary, whose users this cluster has"
-		case ch.o.Object != "":
-			return "let the operator reset the default user and its password: " + ch.o.RequirePasswordCommand()
-		}
-		return "PROGRAM user recover " + user
+	situation := health.LockedOut
+	if status.Standby != nil && !status.Standby.Writable {
+		situation = health.StandbyLockedOut
 	}
 	switch status.Lockout {
 	case cluster.NoLogin:
-		ch.problem(advice("default"), "no client can log in: every user is disabled or has no password")
+		f := health.Problemf("", "no client can log in: every user is disabled or has no password")
+		ch.addAbout(health.Subject{User: "default"}, f.In(situation))
 	case cluster.NoAdministrator:
-		ch.note(advice("NEW_NAME"), "no client can manage users: none of the users that can log in may run ACL SETUSER")
+		f := health.Notef("", "no client can manage users: none of the users that can log in may run ACL SETUSER")
+		ch.addAbout(health.Subject{User: "NEW_NAME"}, f.In(situation))
 	}
 }
 
@@ -77,11 +74,7 @@ func (ch *checker) checkCertificates() {
 		if ch.o.At.Before(renewBy) {
 			continue
 		}
-		advice := "renew the certificate or its CA in --peer-cert-file, --peer-key-file and --peer-ca-file: no restart is needed"
-		if ch.o.Object != "" {
-			advice = "the operator renews it, unless you provide the Secret yourself: check the Degraded condition with KUBECTL describe OBJECT"
-		}
-		ch.problem(advice, "the peer certificate of node %s expires at %s: after that, the node cannot connect to other nodes", n.Name,
-			expiry.UTC().Format(time.RFC3339))
+		ch.problem(health.PeerCertificateDue, "the peer certificate of node %s expires at %s: after that, the node cannot connect to other nodes",
+			n.Name, expiry.UTC().Format(time.RFC3339))
 	}
 }

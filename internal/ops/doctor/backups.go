@@ -26,25 +26,24 @@ func (ch *checker) checkBackups() {
 		return
 	case s.Settings.Location.URL == "":
 		if len(ch.remotelyReachable()) > 0 { // not just a local trial cluster
-			ch.note("see ringkv's docs/operate/backup.md#enable-backups",
+			ch.note(health.BackupsDisabled,
 				"backups are not configured: replication does not protect against a mistaken command or a deleted namespace")
 		}
 		return
 	}
 	until := target.DescribeRestorable(s, ch.o.At)
 	if p := s.Problem; p != nil {
-		ch.problem(ch.commands.Advice(string(p.Reason), health.Backups), "%s: %s; %s", p.Reason, p.Message, until)
+		ch.addFrom(health.Backups, string(p.Reason), "%s: %s; %s", p.Reason, p.Message, until)
 	}
 	if warning := s.EarlierBackups(); warning != "" && !ch.o.IgnoresEarlierBackups {
-		ch.problem(ch.commands.Advice(health.EarlierBackupsFound), "%s", warning)
+		ch.problem(health.EarlierBackupsFound, "%s", warning)
 	}
 	ch.checkFirstBackup()
 	ch.checkBackupAge()
 	ch.checkOldLog()
 	for _, b := range s.Backups {
 		if b.Damage != "" {
-			ch.problem(ch.commands.Advice(string(cluster.BackupDamaged), health.Backups),
-				"backup %s is damaged: %s; %s", b.Name, b.Damage, until)
+			ch.addFrom(health.Backups, string(cluster.BackupDamaged), "backup %s is damaged: %s; %s", b.Name, b.Damage, until)
 			break // report only the newest
 		}
 	}
@@ -57,9 +56,9 @@ func (ch *checker) checkFirstBackup() {
 	switch {
 	case s.Problem != nil, target.CheckListed(s) != nil, slices.ContainsFunc(s.Backups, isComplete):
 	case s.Running != nil, s.Next != 0:
-		ch.note("PROGRAM backup ls", "%s has no backup of this cluster until the first one is complete", s.Settings.Location.URL)
+		ch.note(health.FirstBackupPending, "%s has no backup of this cluster until the first one is complete", s.Settings.Location.URL)
 	default:
-		ch.problem("PROGRAM backup now", "%s has no backup of this cluster, and none is scheduled", s.Settings.Location.URL)
+		ch.problem(health.BackupDue, "%s has no backup of this cluster, and none is scheduled", s.Settings.Location.URL)
 	}
 }
 
@@ -72,7 +71,7 @@ func (ch *checker) checkOldLog() {
 			continue
 		}
 		if b.LogDamage != "" && next != 0 {
-			ch.note("check whether a lifecycle rule of the object store deletes objects", "times between %s and %s cannot be restored: %s",
+			ch.note(health.OldLogDamaged, "times between %s and %s cannot be restored: %s",
 				target.FormatTime(b.RestorableTo, ch.o.At), target.FormatTime(next, ch.o.At), b.LogDamage)
 			return
 		}
@@ -90,13 +89,13 @@ func (ch *checker) checkBackupAge() {
 	}
 	since := func(m cluster.Millis) time.Duration { return ch.o.At.Sub(time.UnixMilli(int64(m))) }
 	if until := max(newest.Taken, newest.RestorableTo); since(until) > maxBackupAge {
-		ch.note("PROGRAM backup now", "writes since %s are not in any backup", target.FormatTime(until, ch.o.At))
+		ch.note(health.BackupDue, "writes since %s are not in any backup", target.FormatTime(until, ch.o.At))
 	}
 	var verified cluster.Millis
 	for _, b := range s.Backups {
 		verified = max(verified, b.Verified)
 	}
 	if verified > 0 && since(verified) > maxUnverifiedAge {
-		ch.note("PROGRAM backup verify latest", "no backup has been verified since %s", target.FormatTime(verified, ch.o.At))
+		ch.note(health.VerificationDue, "no backup has been verified since %s", target.FormatTime(verified, ch.o.At))
 	}
 }

@@ -16,15 +16,17 @@ import (
 // checkOperator reports an operator that is not reconciling the cluster.
 func (ch *checker) checkOperator() {
 	if ch.o.Stale != "" {
-		ch.problem(ch.o.Remedy, "%s: changes are not applied, lost replicas are not rebuilt and nodes are not restarted until this is fixed",
+		f := health.Problemf("", "%s: changes are not applied, lost replicas are not rebuilt and nodes are not restarted until this is fixed",
 			ch.o.Stale)
+		f.Advice = ch.o.Remedy
+		ch.findings = append(ch.findings, f)
 	}
 	if ch.o.Paused {
 		report := ch.note
 		if ch.o.DegradedReason("") != "" && !ch.o.Stopped {
 			report = ch.problem
 		}
-		report(ch.commands.Advice(health.ReconciliationPaused), "spec.paused is set: changes are not applied, and lost replicas are not rebuilt")
+		report(health.ReconciliationPaused, "spec.paused is set: changes are not applied, and lost replicas are not rebuilt")
 	}
 }
 
@@ -33,12 +35,11 @@ func (ch *checker) checkStopped() bool {
 	if !ch.o.Stopped || slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return n.Up() }) {
 		return false
 	}
-	start := ch.commands.Advice(health.Stopped)
 	deleted := ch.o.BlockedBy(health.ClaimsDeleted)
 	if deleted != nil {
-		ch.problem(start, "%s", deleted.Line())
+		ch.problem(health.Stopped, "%s", deleted.Line())
 	} else {
-		ch.note(start, "the cluster is stopped: no nodes are running, and the data is kept on the volumes")
+		ch.note(health.Stopped, "the cluster is stopped: no nodes are running, and the data is kept on the volumes")
 	}
 	return true
 }
@@ -46,7 +47,7 @@ func (ch *checker) checkStopped() bool {
 // checkCoordinator reports an unreadable record, and moves in progress.
 func (ch *checker) checkCoordinator() {
 	if ch.o.RecordErr != nil { // without the reason, because the operator's report says what the rebuild waits for
-		ch.problem(ch.commands.Advice(health.RecordUnreadable), "the cluster record cannot be read: %v", ch.o.RecordErr)
+		ch.problem(health.RecordUnreadable, "the cluster record cannot be read: %v", ch.o.RecordErr)
 	}
 	if ch.isRebalancing() {
 		ch.note("", "rebalancing: %d of %d replicas moved", ch.o.Progress.MovesDone, ch.o.Progress.MovesTotal)
@@ -60,44 +61,46 @@ func (ch *checker) checkNodes() {
 		switch {
 		case n.PodUID == "" && ch.o.Object != "" && ch.o.Stale != "": // no operator to create its pod
 		case n.Abandoned:
-			ch.add(health.Problemf(health.VolumeAbandoned, "node %s needs an empty volume: %s", n.Name, cluster.AbandonedVolume),
-				ch.abandonedAdvice(n.Name))
+			f := health.Problemf(health.VolumeAbandoned, "node %s needs an empty volume: %s", n.Name, cluster.AbandonedVolume)
+			ch.addAbout(health.Subject{Node: n.Name}, f.In(health.NodeAbandoned))
 		case !n.Up():
-			ch.add(health.Problemf(health.NodesDown, "node %s is down: %v", n.Name, n.Err), ch.downNodeAdvice(n))
+			f := health.Problemf(health.NodesDown, "node %s is down: %v", n.Name, n.Err)
+			situation, subject := ch.whyDown(n)
+			if situation == health.ProcessExited {
+				f.Message += "; its process exited (" + n.LastExit + ")"
+			}
+			ch.addAbout(subject, f.In(situation))
 		case n.NotReady != "":
-			ch.problem("if this persists, check the partitions listed below and the node's log", "node %s is not ready: %s", n.Name, n.NotReady)
+			ch.problem(health.NodeNotReady, "node %s is not ready: %s", n.Name, n.NotReady)
 		}
 	}
 }
 
-// downNodeAdvice returns the advice for a node that is down.
-func (ch *checker) downNodeAdvice(n *target.Node) string {
+// whyDown returns the situation of a node that is down.
+func (ch *checker) whyDown(n *target.Node) (situation string, subject health.Subject) {
+	v := cmp.Or(n.Volume, new(target.Volume))
+	subject = health.Subject{Node: n.Name, Machine: v.Machine, Claim: v.Claim}
 	switch {
 	case ch.o.Object == "":
-		if n.LastExit != "" {
-			return fmt.Sprintf("its process exited (%s): check its log and restart it with its volume", n.LastExit)
-		}
-		return "check its log and restart it with its volume"
-	case n.Volume != nil && n.Volume.MachineDeleted:
-		return "the operator replaces that volume after a minute, if every partition has a quorum; to do it now: PROGRAM emptymachine " +
-			n.Volume.Machine
-	case n.MachineDown && n.Volume != nil && n.Volume.Machine == n.Machine:
-		return fmt.Sprintf("its machine %s is not ready; if that machine is not coming back: PROGRAM emptymachine %[1]s", n.Machine)
+	case v.MachineDeleted:
+		return health.MachineDeleted, subject
+	case n.MachineDown && v.Machine == n.Machine:
+		return health.VolumeMachineDown, subject
 	case n.MachineDown:
-		return fmt.Sprintf("its machine %s is not ready; if that machine is shut down: %s", n.Machine, target.OutOfServiceCommand(n.Machine))
-	case n.Volume != nil && n.Volume.Cordoned:
-		return fmt.Sprintf("kubectl uncordon %s; if that machine is not coming back: PROGRAM emptymachine %[1]s", n.Volume.Machine)
-	case n.Volume != nil && n.Volume.Unbound:
-		return "KUBECTL describe pvc " + n.Volume.Claim
+		return health.MachineDown, health.Subject{Machine: n.Machine}
+	case v.Cordoned:
+		return health.MachineCordoned, subject
+	case v.Unbound:
+		return health.ClaimUnbound, subject
 	case n.PodUID == "":
-		return "find out why Kubernetes is not creating the pod: KUBECTL get events --sort-by=.lastTimestamp"
+		return health.PodMissing, subject
 	case n.PodChanging && n.LastExit == "":
-		return "wait: its pod is stopping or has just been created; for details: KUBECTL describe pod " + n.Name
-	case n.LastExit != "":
-		return fmt.Sprintf("its process exited (%s): KUBECTL logs %s --previous; if its volume is lost or damaged: PROGRAM replacevolume %[2]s",
-			n.LastExit, n.Name)
+		return health.PodChanging, subject
 	}
-	return fmt.Sprintf("KUBECTL describe pod %s; if its volume is lost: PROGRAM replacevolume %[1]s", n.Name)
+	if n.LastExit != "" {
+		return health.ProcessExited, subject
+	}
+	return health.PodSilent, subject
 }
 
 // checkBlockedDrains reports cordoned machines that hold several of the cluster's local volumes. Draining such a
@@ -114,15 +117,12 @@ func (ch *checker) checkBlockedDrains() {
 	}
 	for _, machine := range slices.Sorted(maps.Keys(on)) {
 		if len(on[machine]) > 1 && waits[machine] {
-			ch.problem("PROGRAM emptymachine "+machine, "machine %s cannot be drained: the volumes of %s are local to it, and only one node may "+
-				"be down at a time", machine, joinNames(on[machine]))
+			f := health.Problemf("", "machine %s cannot be drained: the volumes of %s are local to it, and only one node may be down at a time",
+				machine, joinNames(on[machine]))
+			ch.addAbout(health.Subject{Machine: machine}, f.In(health.DrainBlocked))
 		}
 	}
 }
-
-// electionAdvice is the advice for leaderless partitions whose nodes are all up.
-const electionAdvice = "a leader election takes about a second and a half, so check again; if the problem persists, check the network " +
-	"between the nodes"
 
 // checkLeaders reports partitions without a leader, which can be neither read nor written.
 func (ch *checker) checkLeaders() {
@@ -146,19 +146,20 @@ func (ch *checker) checkLeaders() {
 		}
 	}
 	if len(lost) > 0 {
-		advice := "wait until the nodes have started; if one reports a missing file, put that back and restart the node"
-		if ch.o.BlockedBy(health.DataLost) != nil {
-			advice = "" // the nodes are back, but empty
-		} else if len(down) > 0 {
-			advice = "bring back " + joinNames(slices.Sorted(maps.Keys(down))) + ", or enough of them to give each partition a quorum. " +
-				"If they are gone for good: " + ch.waysOut()
+		f := health.Problemf(health.PartitionsUnavailable, "%s unavailable for reads and writes, because a majority of replicas is down: %s",
+			units.Plural(len(lost), "partition"), namePartitions(lost))
+		switch {
+		case ch.o.BlockedBy(health.DataLost) != nil: // the nodes are back, but empty, and that finding has the advice
+			ch.findings = append(ch.findings, f)
+		case len(down) > 0:
+			ch.addAbout(health.Subject{Node: joinNames(slices.Sorted(maps.Keys(down)))}, f.In(health.MajorityDown))
+		default:
+			ch.add(f.In(health.ReplicasStarting))
 		}
-		ch.add(health.Problemf(health.PartitionsUnavailable, "%s unavailable for reads and writes, because a majority of replicas is down: %s",
-			units.Plural(len(lost), "partition"), namePartitions(lost)), advice)
 	}
 	if len(leaderless) > 0 {
 		ch.add(health.Problemf(health.PartitionsUnavailable, "%s without a leader, although a majority of replicas is up: %s",
-			units.Plural(len(leaderless), "partition"), namePartitions(leaderless)), electionAdvice)
+			units.Plural(len(leaderless), "partition"), namePartitions(leaderless)).In(health.Electing))
 	}
 }
 
@@ -176,15 +177,14 @@ func (ch *checker) checkReplication() {
 		}
 	}
 	if len(last) > 0 {
-		ch.add(health.Problemf(health.CopiesMissing, "only one healthy replica is left for %s", namePartitions(last)),
-			"keep the node with that replica running, and bring back the others")
+		ch.add(health.Problemf(health.CopiesMissing, "only one healthy replica is left for %s", namePartitions(last)).In(health.LastReplica))
 	}
 	if len(few) > 0 {
-		advice := ch.commands.Advice(health.CopiesMissing)
+		f := health.Problemf(health.CopiesMissing, "fewer than %d healthy replicas for %s", wanted, namePartitions(few))
 		if ch.isRebalancing() {
-			advice = "wait for the missing replicas to be rebuilt"
+			f = f.In(health.ReplicasRebuilding)
 		}
-		ch.add(health.Problemf(health.CopiesMissing, "fewer than %d healthy replicas for %s", wanted, namePartitions(few)), advice)
+		ch.add(f)
 	}
 }
 
@@ -216,8 +216,7 @@ func (ch *checker) checkCapacity() {
 			continue
 		}
 		if s.HasEvictionPolicy && s.MemoryLimit == 0 {
-			ch.note("set a memory limit; see ringkv's docs/operate/size.md#memory", "%s has an eviction policy but no memory limit, so it "+
-				"never evicts keys", n.Name)
+			ch.note(health.NoMemoryLimit, "%s has an eviction policy but no memory limit, so it never evicts keys", n.Name)
 		}
 		free := fmt.Sprintf("%s of %s free", units.Bytes(s.DiskFree), units.Bytes(s.DiskTotal))
 		data := fmt.Sprintf("%s of data, and has snapshot space for %s", units.Bytes(s.DiskData), units.Bytes(s.DiskDataLimit))
@@ -229,24 +228,22 @@ func (ch *checker) checkCapacity() {
 			continue
 		case diskFull:
 		case isDiskBelow(s, criticalDiskFraction):
-			ch.problem("expand its volume or add nodes: writes are rejected before the disk is completely full", "the disk of %s is almost full: %s",
-				n.Name, free)
+			ch.problem(health.DiskAlmostFull, "the disk of %s is almost full: %s", n.Name, free)
 		case s.DiskDataLimit > 0 && float64(s.DiskData)/float64(s.DiskDataLimit) > 1-lowDiskFraction:
-			ch.problem("expand its volume, add nodes or delete keys: at the limit, writes to all its partitions fail with DISKFULL",
-				"the disk of %s holds %s", n.Name, data)
+			ch.problem(health.DiskAlmostFull, "the disk of %s holds %s", n.Name, data)
 		case s.HasTiering() && float64(s.Tier.ColdBytes) > float64(s.Tier.FileLimit)*(1-lowDiskFraction):
-			ch.problem("expand its volume, add nodes or delete keys: at the limit, writes to all its partitions fail with DISKFULL",
-				"the disk of %s holds %s of cold values, and has space for %s", n.Name, units.Bytes(s.Tier.ColdBytes), units.Bytes(s.Tier.FileLimit))
+			ch.problem(health.DiskAlmostFull, "the disk of %s holds %s of cold values, and has space for %s",
+				n.Name, units.Bytes(s.Tier.ColdBytes), units.Bytes(s.Tier.FileLimit))
 			if cannotSpill {
 				continue
 			}
 		case isDiskBelow(s, lowDiskFraction):
-			ch.note("plan for a larger volume or more nodes", "the disk of %s is filling up: %s", n.Name, free)
+			ch.note(health.DiskFilling, "the disk of %s is filling up: %s", n.Name, free)
 		}
 		used := float64(s.MemoryRetained()) / float64(s.MemoryLimit)
 		if s.MemoryLimit > 0 && used > 1-lowMemoryFraction && !s.MemoryFull() {
-			ch.problem("give it more memory, delete keys, or add nodes in every zone: at the limit, writes to all its partitions fail with OOM",
-				"%s uses %s of its %s memory limit", n.Name, units.Bytes(s.MemoryRetained()), units.Bytes(s.MemoryLimit))
+			ch.problem(health.MemoryAlmostFull, "%s uses %s of its %s memory limit",
+				n.Name, units.Bytes(s.MemoryRetained()), units.Bytes(s.MemoryLimit))
 		}
 	}
 }
@@ -262,17 +259,17 @@ func (ch *checker) checkClusterMaps() {
 		switch {
 		case s == nil:
 		case s.ClusterID != "" && s.ClusterID != m.ClusterID:
-			ch.addWithAdvice(health.Problemf(health.ForeignData, "node %s belongs to another cluster: %s", n.Name, s.ClusterID))
+			ch.add(health.Problemf(health.ForeignData, "node %s belongs to another cluster: %s", n.Name, s.ClusterID))
 		case s.Revision > m.Revision:
-			ch.problem(ch.commands.Advice(health.RecordUnreadable),
-				"node %s has map revision %d, but the cluster record has only revision %d", n.Name, s.Revision, m.Revision)
+			ch.problem(health.RecordUnreadable, "node %s has map revision %d, but the cluster record has only revision %d",
+				n.Name, s.Revision, m.Revision)
 		case s.Revision < m.Revision:
 			ch.note("", "node %s has map revision %d and has not received revision %d yet", n.Name, s.Revision, m.Revision)
 		}
 	}
 	for _, member := range m.Members {
 		if member.State == cluster.MemberLost && !m.IsAbandoned(member.ID) {
-			ch.addWithAdvice(health.Problemf(health.VolumeLost, "the volume of node %s (%s) is lost", member.Name, member.ID.Short()))
+			ch.add(health.Problemf(health.VolumeLost, "the volume of node %s (%s) is lost", member.Name, member.ID.Short()))
 		}
 	}
 }
@@ -283,7 +280,7 @@ const restartThreshold = 3
 func (ch *checker) checkRestarts() {
 	for _, n := range ch.o.Nodes {
 		if n.Restarts >= restartThreshold {
-			ch.note("check its log for the cause", "node %s has restarted %d times; last exit: %s", n.Name, n.Restarts, n.LastExit)
+			ch.note(health.NodeRestarts, "node %s has restarted %d times; last exit: %s", n.Name, n.Restarts, n.LastExit)
 		}
 	}
 }
@@ -301,27 +298,22 @@ func (ch *checker) checkLag() {
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(worst)) {
-		ch.problem("check its disk (ringkv_log_sync_seconds_max) and its network", "replicas on %s lag by up to %s log entries", node,
-			units.Count(worst[node]))
+		ch.problem(health.ReplicasLag, "replicas on %s lag by up to %s log entries", node, units.Count(worst[node]))
 	}
 }
 
 // checkReplicationFactor reports replication factors too low to tolerate a node failure.
 func (ch *checker) checkReplicationFactor() {
+	situation := health.FewReplicas
+	if len(ch.o.Nodes) < 3 {
+		situation = health.FewNodes
+	}
 	switch ch.o.ReplicationFactor() {
 	case 1:
-		ch.note(ch.replicationAdvice(), "the replication factor is 1: losing a node's volume loses its data")
+		ch.note(situation, "the replication factor is 1: losing a node's volume loses its data")
 	case 2:
-		ch.note(ch.replicationAdvice(), "the replication factor is 2: writes need both replicas and block while either node is down")
+		ch.note(situation, "the replication factor is 2: writes need both replicas and block while either node is down")
 	}
-}
-
-// replicationAdvice explains how to reach three replicas, each on a different node.
-func (ch *checker) replicationAdvice() string {
-	if missing := 3 - len(ch.o.Nodes); missing > 0 {
-		return fmt.Sprintf("add %s first, each with PROGRAM addnode; then PROGRAM setreplica 3", units.Plural(missing, "node"))
-	}
-	return "PROGRAM setreplica 3"
 }
 
 func (ch *checker) checkVersions() {
@@ -332,7 +324,7 @@ func (ch *checker) checkVersions() {
 		}
 	}
 	if len(versions) > 1 {
-		ch.note("finish the upgrade", "nodes run different versions: %s", joinNames(slices.Sorted(maps.Keys(versions))))
+		ch.note(health.VersionsDiffer, "nodes run different versions: %s", joinNames(slices.Sorted(maps.Keys(versions))))
 	}
 }
 
@@ -346,8 +338,8 @@ func (ch *checker) checkCutOff() bool {
 	if 2*len(down) <= len(ch.o.Nodes) || slices.ContainsFunc(down, func(n target.Node) bool { return n.PodUID == "" || n.NotReady != "" }) {
 		return false
 	}
-	ch.problem("try again; if it persists, check that this works: KUBECTL port-forward "+down[0].Name+" 7000",
-		"cannot reach %d of %d nodes from here, although the operator reports the cluster as available: %v",
+	f := health.Problemf("", "cannot reach %d of %d nodes from here, although the operator reports the cluster as available: %v",
 		len(down), len(ch.o.Nodes), down[0].Err)
+	ch.addAbout(health.Subject{Node: down[0].Name}, f.In(health.ToolCutOff))
 	return true
 }

@@ -3,6 +3,7 @@ package doctor
 import (
 	"time"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
@@ -17,11 +18,11 @@ func (ch *checker) checkTime() {
 		if n.Status == nil || n.Status.Clock.Lead(ch.o.At).Abs() <= cluster.MaxOutsideSkew {
 			continue
 		}
-		advice := "check the time synchronization (NTP) of both machines; if the node's clock was ahead, then run: PROGRAM resettime"
+		situation := health.ClocksDiffer
 		if n.Status.Clock.IgnoresBetterClock(ch.o.At) {
-			advice = "wait a minute until the node accepts its corrected clock; if that was ahead, then run: PROGRAM resettime"
+			situation = health.ClockCorrected
 		}
-		report(advice, "node %s has the time %s, but this machine has %s", n.Name,
+		report(situation, "node %s has the time %s, but this machine has %s", n.Name,
 			time.UnixMilli(int64(n.Status.Clock.Now)).UTC().Format(time.RFC3339), ch.o.At.UTC().Format(time.RFC3339))
 		return
 	}

@@ -50,24 +50,30 @@ func Examine(o *target.Observation, program string) []health.Finding {
 	return findings
 }
 
-// problem adds a problem. advice may have the placeholders of health.Commands.
-func (ch *checker) problem(advice, format string, args ...any) {
-	ch.add(health.Problemf("", format, args...), advice)
+// problem adds a problem that no condition reports. row selects its advice, and is empty if there is none.
+func (ch *checker) problem(row, format string, args ...any) {
+	ch.add(health.Problemf("", format, args...).In(row))
 }
 
-// note adds a finding that is no problem.
-func (ch *checker) note(advice, format string, args ...any) {
-	ch.add(health.Notef("", format, args...), advice)
+// note is like problem, for a finding that is no problem.
+func (ch *checker) note(row, format string, args ...any) {
+	ch.add(health.Notef("", format, args...).In(row))
 }
 
-// add adds a finding. If it has a reason, it replaces what the operator or the coordinator reports for that reason.
-func (ch *checker) add(f health.Finding, advice string) {
-	f.Advice = ch.commands.Expand(advice)
+// add adds a finding with its advice. If it has a reason, it replaces what the operator or the coordinator reports for that reason.
+func (ch *checker) add(f health.Finding) { ch.addAbout(health.Subject{}, f) }
+
+// addAbout is like add, for advice that names its subject.
+func (ch *checker) addAbout(s health.Subject, f health.Finding) {
+	ch.findings = append(ch.findings, ch.commands.About(s).Advise(f))
+}
+
+// addFrom adds a problem whose reason is from the given table. The finding lacks the reason, which means something else to the operator.
+func (ch *checker) addFrom(table health.Table, reason, format string, args ...any) {
+	f := health.Problemf("", format, args...)
+	f.Advice = ch.commands.Advice(reason, table)
 	ch.findings = append(ch.findings, f)
 }
-
-// addWithAdvice adds a finding with the advice for its reason.
-func (ch *checker) addWithAdvice(f health.Finding) { ch.add(f, ch.commands.Advice(f.Reason)) }
 
 // isRebalancing reports whether replica moves are in progress, which can explain missing replicas.
 func (ch *checker) isRebalancing() bool {

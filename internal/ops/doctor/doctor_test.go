@@ -478,7 +478,7 @@ func TestAdviceExpandsCommands(t *testing.T) {
 			"resume rebalancing: kubectl -n shop patch kvcluster/demo --type merge -p '{\"spec\":{\"rebalance\":{\"paused\":false}}}'"},
 		{"kvctl --dir x ", "", "NotEnoughRoom: x", "run more nodes: kvctl --dir x addnode; or give them larger volumes or more memory"},
 		{"", "", "NotEnoughRoom: x", "run more nodes: addnode; or give them larger volumes or more memory"},
-		{"kvctl ", "", "Unavailable: x", electionAdvice},
+		{"kvctl ", "", "Unavailable: x", health.Commands{}.Advice(health.Electing)},
 		{"kvctl ", "", "FormatTooOld: x",
 			"upgrade in two steps, or stop and start; see ringkv's docs/operate/versions.md#upgrade-from-an-older-release"},
 	} {
@@ -499,8 +499,27 @@ func TestAdviceNamesDeadMachine(t *testing.T) {
 	}
 }
 
+func TestAdviceForADownNodeFollowsItsCause(t *testing.T) {
+	for want, inject := range map[string]func(*target.Node){
+		"kubectl -n shop describe pod n2; if its volume is lost: kv replacevolume n2": func(*target.Node) {},
+		"kubectl -n shop logs n2 --previous":                                          func(n *target.Node) { n.LastExit = "exit status 2" },
+		"kubectl -n shop describe pvc data-n2":                                        func(n *target.Node) { n.Volume.Unbound = true },
+		"kubectl uncordon m2; if that machine is not coming back: kv emptymachine m2": func(n *target.Node) { n.Volume.Cordoned = true },
+		"to do it now: kv emptymachine m2":                                            func(n *target.Node) { n.Volume.MachineDeleted = true },
+		"not creating the pod: kubectl -n shop get events":                            func(n *target.Node) { n.PodUID = "" },
+	} {
+		o := targettest.Observe(3, 16, 3)
+		o.Namespace, o.Object = "shop", "kvcluster/demo"
+		targettest.SetDown(o, "n2")
+		n := o.Node("n2")
+		n.PodUID, n.Volume = "uid", &target.Volume{Claim: "data-n2", Machine: "m2"}
+		inject(n)
+		require.Contains(t, Examine(o, "kv ")[0].Advice, want)
+	}
+}
+
 func TestReplicationAdviceSuggestsAddingNodes(t *testing.T) {
-	require.Equal(t, "add 2 nodes first, each with kvctl addnode; then kvctl setreplica 3",
+	require.Equal(t, "add nodes until there are three, each with kvctl addnode; then kvctl setreplica 3",
 		Examine(targettest.Observe(1, 1, 1), "kvctl ")[0].Advice)
 	require.Equal(t, "kvctl setreplica 3", Examine(targettest.Observe(3, 1, 1), "kvctl ")[0].Advice)
 }

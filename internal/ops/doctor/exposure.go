@@ -17,17 +17,15 @@ func (ch *checker) checkClientPorts() {
 	switch {
 	case len(reachable) == 0:
 	case slices.ContainsFunc(reachable, admitsAnyone):
-		ch.note(ch.commands.Advice(health.NoPassword),
-			"authentication is disabled: anyone who can reach a node can read and modify all data")
+		ch.note(health.NoPassword, "authentication is disabled: anyone who can reach a node can read and modify all data")
 	case slices.ContainsFunc(reachable, needsNoLogin):
-		advice := "to serve them, set a password: PROGRAM user recover default"
+		situation := health.ProtectedMode
 		if standby := reachable[0].Standby; standby != nil && !standby.Writable {
-			advice = "to serve them, set a password on the primary, whose users this cluster has"
+			situation = health.StandbyProtected
 		}
-		ch.note(advice, "the cluster has no password, so protected mode refuses clients on other machines that have no client certificate")
+		ch.note(situation, "the cluster has no password, so protected mode refuses clients on other machines that have no client certificate")
 	case !slices.ContainsFunc(reachable, hasTLS):
-		ch.note("enable TLS: see ringkv's docs/operate/tls.md#tls-for-clients",
-			"TLS is not enabled for clients: passwords and data cross the network in plaintext")
+		ch.note(health.NoClientTLS, "TLS is not enabled for clients: passwords and data cross the network in plaintext")
 	}
 }
 
@@ -35,7 +33,7 @@ func (ch *checker) checkClientPorts() {
 func (ch *checker) checkUnprotected() {
 	c := ch.o.Unprotected
 	if c.Reason == health.OpenLoadBalancer || c.Reason == health.PlainPortsOpen {
-		ch.note(ch.commands.Advice(c.Reason), "%s", c.Message)
+		ch.note(c.Reason, "%s", c.Message)
 	}
 }
 
@@ -72,8 +70,8 @@ func (ch *checker) checkPeerPorts() {
 		}
 	}
 	if len(open) > 0 {
-		report(ch.commands.Advice(health.PeerPortOpen),
-			"the peer port of %s requires no certificate: anyone who can reach it controls all data and users", joinNames(open))
+		report(health.PeerPortOpen, "the peer port of %s requires no certificate: anyone who can reach it controls all data and users",
+			joinNames(open))
 	}
 }
 

@@ -13,7 +13,6 @@ func (ch *checker) checkOrigin() {
 	case hold.Reason == cluster.BackupDrill:
 		ch.note("", "%s", hold.Message)
 	default:
-		ch.problem(ch.commands.Advice(string(hold.Reason)),
-			"%s: %s", hold.Reason, strings.ReplaceAll(hold.Message, "kvctl ", ch.commands.Program))
+		ch.problem(string(hold.Reason), "%s: %s", hold.Reason, strings.ReplaceAll(hold.Message, "kvctl ", ch.commands.Program))
 	}
 }

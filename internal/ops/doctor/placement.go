@@ -20,23 +20,21 @@ func (ch *checker) checkZones() {
 		}
 	}
 	if uneven := coordinator.UnevenZones(zones, ch.o.ReplicationFactor()); uneven != "" {
-		ch.addWithAdvice(health.Notef(health.UnevenNodeCounts, "%s", uneven))
+		ch.add(health.Notef(health.UnevenNodeCounts, "%s", uneven))
 	}
-	zonesAdvice := ch.commands.Advice(health.QuorumInOneZone)
 	all, majority := ch.concentrated((*target.Node).EffectiveZone)
 	if !slices.ContainsFunc(zones, func(zone string) bool { return zone != zones[0] }) {
 		if len(zones) > 0 && len(all[zones[0]]) > 0 {
-			ch.note(zonesAdvice, "all nodes are in zone %s, so the cluster would be unavailable if that zone failed", zones[0])
+			ch.note(health.QuorumInOneZone, "all nodes are in zone %s, so the cluster would be unavailable if that zone failed", zones[0])
 		}
 		return
 	}
 	if ids := slices.Concat(slices.Collect(maps.Values(all))...); len(ids) > 0 {
-		ch.note("the coordinator spreads replicas across zones automatically where the nodes allow it",
-			"all replicas are in one zone for %s", joinPartitions(ids))
+		ch.note(health.ReplicasInOneZone, "all replicas are in one zone for %s", joinPartitions(ids))
 	}
 	for _, zone := range slices.Sorted(maps.Keys(majority)) {
 		if n := len(majority[zone]); n > len(all[zone]) {
-			ch.note(zonesAdvice, "%s would be unavailable if zone %s failed", units.Plural(n, "partition"), zone)
+			ch.note(health.QuorumInOneZone, "%s would be unavailable if zone %s failed", units.Plural(n, "partition"), zone)
 		}
 	}
 }
@@ -47,7 +45,7 @@ func (ch *checker) checkMachines() {
 	_, majority := ch.concentrated(func(n *target.Node) string { return n.Machine })
 	for _, machine := range slices.Sorted(maps.Keys(majority)) {
 		ch.add(health.Notef(health.ReplicasColocated, "%s would be unavailable if machine %s failed",
-			units.Plural(len(majority[machine]), "partition"), machine), "run each node on a machine of its own")
+			units.Plural(len(majority[machine]), "partition"), machine).In(health.SharedMachine))
 	}
 }
 

@@ -27,7 +27,6 @@ func withTwoLostVolumes() *target.Observation {
 
 func TestLostMajorityIsOneProblemWithItsWaysOut(t *testing.T) {
 	o := withTwoLostVolumes()
-	o.Record.Map.Settings.Backups.Location.URL = "s3://backups"
 	findings := Examine(o, "kvctl ")
 	require.Len(t, findings, 1)
 	require.Contains(t, findings[0].Message, "4 partitions unavailable until you act")
@@ -41,7 +40,7 @@ func TestAbandonedNodeNeedsAnEmptyVolume(t *testing.T) {
 	o.Object, o.Record.Map.Abandoned = "kvcluster/demo", []cluster.NodeID{targettest.NodeID(0)}
 	o.MarkAbandoned()
 	require.Contains(t, Examine(o, "kubectl kv "), health.Finding{
-		Reason: health.VolumeAbandoned, Problem: true,
+		Reason: health.VolumeAbandoned, Situation: health.NodeAbandoned, Problem: true,
 		Message: "node n1 needs an empty volume: " + cluster.AbandonedVolume, Advice: "kubectl kv replacevolume n1",
 	})
 }

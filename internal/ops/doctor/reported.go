@@ -18,9 +18,9 @@ func (ch *checker) reported() (found []health.Finding) {
 		case health.IsPlanned(f.Reason):
 			f.Problem = false
 		case allUp && (f.Reason == health.PartitionsUnavailable || f.Reason == health.Unavailable):
-			f.Advice = electionAdvice
+			f = ch.commands.Advise(f.In(health.Electing))
 		default:
-			f.Advice = ch.commands.Advice(f.Reason)
+			f = ch.commands.Advise(f)
 		}
 		found = append(found, f)
 	}

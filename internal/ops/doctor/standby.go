@@ -16,9 +16,9 @@ func (ch *checker) checkStandby() {
 	case s.Reason.IsTransient():
 		ch.note("", "standby replication: %s", s.Message)
 	case s.Reason == cluster.StandbySuperseded:
-		ch.addWithAdvice(health.Problemf(health.Superseded, "standby replication: %s: %s", s.Reason, s.Message))
-	default: // without the reason, which means something else in the operator's reports
-		ch.problem(ch.commands.Advice(string(s.Reason), health.Standbys), "standby replication: %s: %s", s.Reason, s.Message)
+		ch.add(health.Problemf(health.Superseded, "standby replication: %s: %s", s.Reason, s.Message))
+	default:
+		ch.addFrom(health.Standbys, string(s.Reason), "standby replication: %s: %s", s.Reason, s.Message)
 	}
 }
 
@@ -26,7 +26,7 @@ func (ch *checker) checkStandby() {
 func (ch *checker) checkConditionalWrites() {
 	s := ch.o.Standby()
 	if s != nil && s.LacksConditionalWrites {
-		ch.note("use a store that honors If-None-Match, or delete a standby before you create its replacement",
+		ch.note(health.PromotionsMayRace,
 			"the primary's backup location ignores conditional writes, so two standbys could be promoted at the same moment")
 	}
 }
@@ -43,7 +43,7 @@ func (ch *checker) checkStandbyBalance() {
 		}
 	}
 	if most, even := slices.Max(slices.Collect(maps.Values(slots))), all/len(ch.o.Nodes); most > even+even/5 {
-		ch.note("give the standby as many nodes as the primary, or set spec.partitions on the primary",
+		ch.note(health.StandbyUneven,
 			"a node holds %d%% of the slots where %d%% would be even, because a standby has the partitions of its primary",
 			100*most/ring.Slots, 100*even/ring.Slots)
 	}

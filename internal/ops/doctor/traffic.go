@@ -1,7 +1,7 @@
 package doctor
 
 import (
-	"fmt"
+	"strconv"
 
 	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -19,9 +19,9 @@ func (ch *checker) checkTraffic() {
 	nodes := len(statuses) + 1
 	f := coordinator.ForecastTraffic(statuses, len(ch.partitions), coordinator.PartitionsFor(nodes, ch.o.ReplicationFactor()))
 	if f != nil {
-		ch.note(fmt.Sprintf("before you scale out, %s; preview the change with PROGRAM plan --nodes %d", coordinator.TrafficRemedy, nodes),
-			"another node would split the cluster's partitions: %s", f)
-		ch.findings[len(ch.findings)-1].NamesKeys = len(f.Prefixes) > 0
+		note := health.Notef("", "another node would split the cluster's partitions: %s", f)
+		note.NamesKeys = len(f.Prefixes) > 0
+		ch.addAbout(health.Subject{Count: strconv.Itoa(nodes)}, note.In(health.SplitAhead))
 	}
 	if f == nil && len(ch.partitions) <= 1 {
 		return
@@ -29,9 +29,8 @@ func (ch *checker) checkTraffic() {
 	proposals := coordinator.ProposeKeyGroups(statuses, ch.o.KeyGroups()...)
 	for _, p := range proposals { // the command replaces all rules
 		note := health.Notef("", "%s", p)
-		// Key prefixes may look like placeholders, so this advice is not expanded.
-		note.Advice = ch.commands.Program + "setkeygroups " + coordinator.KeyGroupArguments(ch.o.KeyGroups(), proposals...)
 		note.NamesKeys = true
-		ch.findings = append(ch.findings, note)
+		rules := coordinator.KeyGroupArguments(ch.o.KeyGroups(), proposals...)
+		ch.addAbout(health.Subject{Rules: rules}, note.In(health.KeyGroupProposed))
 	}
 }

@@ -3,6 +3,8 @@ package target
 import (
 	"context"
 	"errors"
+
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // ErrTryLater means that a request changed nothing and may succeed if it is retried later.
@@ -33,5 +35,5 @@ type Maintainer interface {
 // OutOfServiceCommand returns the command that tells Kubernetes that a machine is shut down, so that it deletes the pods and
 // detaches the volumes there.
 func OutOfServiceCommand(machine string) string {
-	return "kubectl taint node " + machine + " node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
+	return health.Commands{}.About(health.Subject{Machine: machine}).Expand(health.OutOfServiceCommand)
 }

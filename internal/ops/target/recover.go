@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
@@ -36,5 +37,5 @@ func (l *Local) RecoverUser(ctx context.Context, name, password string) error {
 
 // RequirePasswordCommand returns a shell command that sets spec.access of the observed KVCluster.
 func (o *Observation) RequirePasswordCommand() string {
-	return fmt.Sprintf(`kubectl -n %s patch %s --type=merge --patch='{"spec":{"access":{}}}'`, o.Namespace, o.Object)
+	return health.Commands{Namespace: o.Namespace, Object: o.Object}.Expand(health.RequirePasswordCommand)
 }
