@@ -48,7 +48,7 @@ runs_binaries := test\/binaries|localtest
 lazy_gc        = $(if $(filter 0,$(RINGKV_MEASURE)),GOGC=400)
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages stores stores-packages gitops sim sim-standby sim-tiering sim-search mixed chaos half-failures soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-pauses bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load deploy push install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages stores stores-packages gitops sim sim-standby sim-tiering sim-search mixed chaos half-failures soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-pauses bench-peers bench-width generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load deploy push install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -194,6 +194,11 @@ bench-peers: build ## Compare with Redis, Valkey and etcd, and update docs/perfo
 	@etcd=$$(hack/tool etcd) && redis=$(REDIS) && valkey=$(VALKEY) && \
 	build/bench/bench -etcd "$$etcd" -etcd-load build/bench/etcd-load -redis "$$redis" -valkey "$$valkey" -only '$(ONLY)' -rounds '$(ROUNDS)' \
 	  $(if $(filter command environment,$(origin TIME)),-time '$(TIME)') $(BENCH_ARGS)
+
+bench-width: build ## Compare the CPU time of every command with Redis's; CASES=regexp ROUNDS=n TIME=50ms (needs micromamba and make compat-packages)
+	go build -o build/bench/bench ./test/bench
+	@redis=$(REDIS) && build/bench/bench -width -redis "$$redis" -cases '$(value CASES)' -rounds '$(ROUNDS)' \
+	  -time '$(if $(filter command environment,$(origin TIME)),$(TIME),50ms)' $(BENCH_ARGS)
 
 ##@ When the code changes
 

@@ -1,4 +1,4 @@
-// Four BullMQ producers and one worker on a new queue. Prints the completed jobs per second, or fails on any error or lost job.
+// Four BullMQ producers and one worker on a new queue. Prints the jobs per second and in all, or fails on any error or lost job.
 // Arguments: the server's URL, the queue's name, and the duration in milliseconds.
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -39,5 +39,5 @@ await adding;
 for (const end = Date.now() + 30_000; completed < added; await sleep(5)) {
   if (Date.now() > end) fail(`${added - completed} of ${added} jobs did not complete`);
 }
-console.log(rate);
+console.log(rate, completed);
 process.exit(0);

@@ -2,6 +2,7 @@
 
 // Command bench compares ringkv with Redis, Valkey and etcd. It runs them in turn on the same machine and disk, for
 // several rounds, and writes the results to docs/performance.md and a full report. Start it with `make bench-peers`.
+// With -width, as in `make bench-width`, it compares the CPU time of every command instead.
 package main
 
 import (
@@ -9,6 +10,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -30,6 +32,10 @@ type settings struct {
 	tieringMiB int
 	// partitionMiB is the size of the data in the big-partition group.
 	partitionMiB int
+
+	width bool   // see widthRun
+	cases string // selects its cases
+	seed  uint64 // of its sizes and data
 
 	kvnode, etcd, etcdLoad string // binaries
 	redis, valkey          string // binaries
@@ -62,6 +68,9 @@ func main() {
 	flag.StringVar(&s.docs, "docs", "docs", "directory of the manual")
 	flag.StringVar(&s.npm, "npm", "build/compat", "directory in which BullMQ is installed")
 	flag.IntVar(&s.port, "port", 0, "first port of the ringkv cluster, for groups that run only one at a time; 0 selects free ports")
+	flag.BoolVar(&s.width, "width", false, "measure the CPU time of every command, instead of the groups")
+	flag.StringVar(&s.cases, "cases", "", `with -width, a regular expression that selects cases by "SUITE: CASE"`)
+	flag.Uint64Var(&s.seed, "seed", uint64(rand.Uint32()), "with -width, the seed of the sizes and the data")
 	render := flag.Bool("render", false, "regenerate the page from the stored results, without measuring")
 	flag.Parse()
 	if *render {
@@ -175,6 +184,9 @@ func (s *settings) run(ctx context.Context) (err error) {
 	}
 	r.results.Machine = machine
 	fmt.Println(machine)
+	if s.width {
+		return r.measureWidth(ctx)
+	}
 	var errs []error
 	for _, g := range chosen {
 		startTime := time.Now()

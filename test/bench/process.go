@@ -104,3 +104,16 @@ func cpuTime(pid int) (time.Duration, error) {
 	}
 	return time.Duration(t.Nano()), nil
 }
+
+// childrenCPUTime returns the CPU time of the children that a process has waited for; see cutime and cstime in proc_pid_stat(5).
+func childrenCPUTime(pid int) (time.Duration, error) {
+	const tick, firstField = 10 * time.Millisecond, 13 // counted after the name
+	b, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
+	if err != nil {
+		return 0, err
+	}
+	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
+	var user, system time.Duration
+	_, err = fmt.Sscan(fields[firstField]+" "+fields[firstField+1], &user, &system)
+	return (user + system) * tick, err
+}

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	_ "embed"
 	"fmt"
@@ -12,7 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
@@ -134,17 +133,22 @@ func (s *spanningRun) queue(ctx context.Context, system, prefix string) error {
 
 func (s *spanningRun) bullMQ(ctx context.Context, system, work, queue string, database, round int) error {
 	url := fmt.Sprintf("redis://%s/%d", s.cluster.addresses()[round%len(s.cluster.addresses())], database)
-	cmd := exec.CommandContext(ctx, "node", "--input-type=module", "--eval", bullMQProgram,
-		url, fmt.Sprint(queue, round), strconv.FormatInt(s.time.Milliseconds(), 10))
-	var stderr bytes.Buffer
-	cmd.Dir, cmd.Stderr = s.npm, &stderr
-	out, err := cmd.Output()
+	rate, _, err := s.runBullMQ(ctx, url, fmt.Sprint(queue, round), s.time)
 	if err != nil {
-		return fmt.Errorf("%s, %s: %w: %s", system, work, err, &stderr)
+		return fmt.Errorf("%s, %s: %w", system, work, err)
 	}
-	rate, err := strconv.ParseFloat(strings.TrimSpace(string(out)), 64)
+	s.samples.record(system, work, "/s", rate)
+	return nil
+}
+
+// runBullMQ runs a queue. It returns the jobs per second after a warm-up, and the number of all jobs.
+func (r *run) runBullMQ(ctx context.Context, url, queue string, duration time.Duration) (rate float64, jobs int, err error) {
+	cmd := exec.CommandContext(ctx, "node", "--input-type=module", "--eval", bullMQProgram,
+		url, queue, strconv.FormatInt(duration.Milliseconds(), 10))
+	cmd.Dir = r.npm
+	out, err := outputOf(cmd)
 	if err == nil {
-		s.samples.record(system, work, "/s", rate)
+		_, err = fmt.Sscan(string(out), &rate, &jobs)
 	}
-	return err
+	return rate, jobs, err
 }

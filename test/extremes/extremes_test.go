@@ -1,17 +1,12 @@
 package extremes
 
 import (
-	"slices"
-	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
-
-	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 )
 
-// exempt has the commands that need no case, by the reason. A name that ends with | stands for the subcommands without a case.
+// exempt has the commands that need no case; see catalogtest.AssertAllCovered.
 var exempt = map[string]string{
 	"it reads the header of one key": `type ttl pttl expiretime pexpiretime object| strlen getbit llen hlen scard zcard xlen bf.card bf.info
 		xsetid xcfgset xgroup|setid dbsize`,
@@ -28,41 +23,11 @@ var exempt = map[string]string{
 }
 
 func TestEveryCommandHasACaseOrAReason(t *testing.T) {
-	hasCase := map[string]bool{}
+	var all [][]string
 	for _, s := range Scenarios() {
 		for _, c := range s.Cases {
-			for _, words := range c.Commands(1.0/maxRepeats, "") {
-				var args [][]byte
-				for _, word := range words {
-					args = append(args, []byte(word))
-				}
-				var r command.Reply
-				spec := catalog.Commands.Resolve(args, &r)
-				if assert.NotNil(t, spec, "%.80s: %s", c, r.Buf) {
-					hasCase[spec.FullName] = true
-				}
-			}
+			all = append(all, c.Commands(1.0/maxRepeats, "")...)
 		}
 	}
-	var listed []string
-	for _, names := range exempt {
-		listed = append(listed, strings.Fields(names)...)
-	}
-	isUsed := map[string]bool{}
-	for id := range catalog.Commands.NumSpecs() {
-		spec := catalog.Commands.ByID(id)
-		parent, subcommand, _ := strings.Cut(spec.FullName, "|")
-		switch {
-		case spec.Flags&(command.Internal|command.Foreign) != 0, len(spec.Subcommands) > 0, subcommand == "help", hasCase[spec.FullName]:
-		case slices.Contains(listed, spec.FullName):
-			isUsed[spec.FullName] = true
-		case subcommand != "" && slices.Contains(listed, parent+"|"):
-			isUsed[parent+"|"] = true
-		default:
-			t.Errorf("%s needs a case in scenarios.go, or a reason why it has no large input", spec.FullName)
-		}
-	}
-	for _, name := range listed {
-		assert.True(t, isUsed[name], "%s is exempt, but has a case or is not a command", name)
-	}
+	catalogtest.AssertAllCovered(t, all, exempt)
 }
