@@ -9,6 +9,12 @@ var (
 // capacityMutants break the memory and disk limits.
 var capacityMutants = []mutant{
 	{
+		name: "keep snapshots whatever an entry copies", breaks: "no entry takes more memory than a pod has",
+		file: "internal/kv/replication/state/machine.go", in: "func (m *Machine) Apply(",
+		old: "st.LimitCopies(e.CopyRoom)", new: "st.LimitCopies(0)",
+		killers: []killer{{nodeTests, "TestAnEntryThatWouldDoubleTheDataRevokesOpenSnapshots"}},
+	},
+	{
 		name: "ignore the growth limit of an entry", breaks: "concurrent scripts share the free memory",
 		file: "internal/kv/replication/state/machine.go", in: "func (m *Machine) execute(",
 		old: "if limited {", new: "if false && limited {",

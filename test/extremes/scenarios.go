@@ -16,6 +16,7 @@ func Scenarios() []Scenario {
 		{"half-full", lines(), 96 * mib, []Case{"SET d BIG", "RPUSH d ( # )", `JSON.SET d $ "BIG"`, "MSET ( d# 1 )", "RESTORE d 0 PACKED"}},
 		{"string", lines("SETRANGE k 67108800 x", "SETRANGE a 11000 x", "SETRANGE b 5000000 x"), nearlyFull, stringCases},
 		{"keys", batches("MSET", "key:# 1", elements, batch), nearlyFull, keyCases},
+		{"values", batches("", "SETRANGE k# 30000 x", 5000, 1), nearlyFull, valueCases},
 		{"list", batches("RPUSH k", "#", elements, batch), nearlyFull, listCases},
 		{"hash", batches("HSET k", "f# #", elements, batch), nearlyFull, hashCases},
 		{"set", batches("SADD k", "m#", elements, batch), nearlyFull, setCases},
@@ -69,6 +70,12 @@ var keyCases = []Case{
 	"SCAN 0 COUNT 100000 MATCH *[BIG]",
 	"RANDOMKEY", "CLUSTER COUNTKEYSINSLOT 1", "CLUSTER GETKEYSINSLOT 1 100000000", "MGET ( key:# )", "EVAL return·#redis.call('keys','*') 0",
 	"SWAPDB 0 1 ; SWAPDB 0 1", "!DEL ( key:# )", "!FLUSHDB", "!FLUSHALL",
+}
+
+var valueCases = []Case{
+	script("for i=0,4999 do redis.call('expire','k'..i,100000) end"),
+	script("for i=0,4999 do redis.call('del','k'..i) end while true do end"),
+	script("for i=0,4999 do redis.call('set','k'..i,1) end while true do end"),
 }
 
 var listCases = []Case{

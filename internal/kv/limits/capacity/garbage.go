@@ -39,6 +39,8 @@ type Pressure struct {
 	NearlyFull bool
 	// ReplyBytes is the replica's share of the memory for the replies to writes with an idempotency key. 0 means no limit.
 	ReplyBytes int64
+	// CopyRoom is the memory that one log entry may take while a snapshot is open. 0 means no limit.
+	CopyRoom int64
 }
 
 // replyShare is the part of the memory limit that ReplyBytes adds up to, as a divisor.
@@ -92,6 +94,15 @@ func (h *heap) allowance() int64 {
 		free = h.cacheGarbage(free)
 	}
 	return max(free, h.Limit/minGarbageShare, 8)
+}
+
+// copyRoom returns Pressure.CopyRoom. It leaves half of a full pod's working memory to the entry's other needs.
+func (h *heap) copyRoom() int64 {
+	spare := SpareBytes(h.Limit, h.runtimeLimit)
+	if spare == 0 {
+		return 0
+	}
+	return spare/2 + max(h.Limit-h.Live-h.Garbage-h.held, 0)
 }
 
 func (h *heap) isAbove(eighths int64) bool { return h.Limit > 0 && h.Garbage > h.allowance()/8*eighths }

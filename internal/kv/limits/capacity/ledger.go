@@ -141,7 +141,7 @@ func (l *Ledger) Update(r Replica, g Garbage) (p Pressure, freed bool) {
 	l.heap.publish()
 	return Pressure{
 		Divisor: l.heap.divisor(), Collect: l.heap.isAbove(collectAbove), NearlyFull: l.nearlyFull,
-		ReplyBytes: l.heap.Limit / replyShare / int64(len(l.replicas)),
+		ReplyBytes: l.heap.Limit / replyShare / int64(len(l.replicas)), CopyRoom: l.heap.copyRoom(),
 	}, freed
 }
 

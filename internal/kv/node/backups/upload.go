@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 const (
@@ -123,12 +124,14 @@ func (sn *Snapshots) uploadSnapshot(c *snapshotSet, frozen *replica.Frozen, put 
 	defer c.remove(partition)
 	defer frozen.Release()
 	var err error
+	var isRevoked atomic.Bool
 	for try := range uploadAttempts {
 		var stored manager.StoredSnapshot
 		counted := &progressWriter{done: &c.upload.done, limit: frozen.Bytes, pace: sn.newPacer(sleepRatio)}
 		stored, err = put(c.ctx, frozen, func(w io.Writer) error {
 			counted.w = w
 			_, err := frozen.WriteTo(counted)
+			isRevoked.Store(errors.Is(err, store.ErrRevoked))
 			return err
 		})
 		if err == nil {
@@ -137,6 +140,10 @@ func (sn *Snapshots) uploadSnapshot(c *snapshotSet, frozen *replica.Frozen, put 
 			return
 		}
 		counted.rollback()
+		if isRevoked.Load() {
+			sn.abort(c, sn.memory.Usage())
+			return
+		}
 		if isPermanent(err) {
 			break
 		}
@@ -255,13 +262,19 @@ func (sn *Snapshots) expire(now int64, memory capacity.Usage, starved bool) {
 			if sn.tiered && !isWorthAborting(c.pinned(), memory.Limit, starved) {
 				continue
 			}
-			sn.rt.Logger.Warn("released the snapshots of a backup because writes need the memory", "used", used, "limit", limit)
-			c.fail(&cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(
-				"node %s aborted the backup because writes needed its memory (%d of %d bytes are in use): run the backup when fewer keys "+
-					"are changing, or give the nodes more memory",
-				sn.rt.Name, used, limit)}, sn.headroom.grow())
+			sn.abort(c, memory)
 		}
 	}
+}
+
+// abort fails a backup because writes need the memory that its snapshots pin.
+func (sn *Snapshots) abort(c *snapshotSet, memory capacity.Usage) {
+	used := memory.Live + memory.Garbage
+	sn.rt.Logger.Warn("released the snapshots of a backup because writes need the memory", "used", used, "limit", memory.Limit)
+	c.fail(&cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(
+		"node %s aborted the backup because writes needed its memory (%d of %d bytes are in use): run the backup when fewer keys "+
+			"are changing, or give the nodes more memory",
+		sn.rt.Name, used, memory.Limit)}, sn.headroom.grow())
 }
 
 // Below 1/minPinnedShare of the memory limit, what a set pins is too little to abort it as a precaution.

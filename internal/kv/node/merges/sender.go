@@ -172,7 +172,12 @@ func (s *sender) next(status store.CopyStatus, source replica.MergeSource) *comm
 			s.readPiece(e)
 			return nil
 		}
-		return e.nextFragment(s.config.FragmentBytes)
+		if len(e.rest) == 0 {
+			e.rest, e.isLast = e.pieces.Next()
+		}
+		if e.pieces.Err() == nil { // otherwise the copy starts again
+			return e.nextFragment(s.config.FragmentBytes)
+		}
 	}
 	s.endExport()
 	switch {
@@ -235,9 +240,6 @@ func (s *sender) readPiece(e *export) {
 }
 
 func (e *export) nextFragment(limit int) *command.CopyRequest {
-	if len(e.rest) == 0 {
-		e.rest, e.isLast = e.pieces.Next()
-	}
 	n := min(len(e.rest), limit)
 	request := &command.CopyRequest{Step: command.CopyFragment, From: e.sent.To, To: e.sent.To, Data: [][]byte{e.rest[:n]}}
 	request.To.Fragments++

@@ -82,7 +82,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	leads := r.leading && e.GetTerm() == r.raftTerm
 	publishes := leads || isOwn
 	entry := state.Entry{Batch: b, Notify: publishes, OnKeyReady: r.hooks.Waiters.KeyListener(), MayMiss: true, Loads: r.tier.loads}
-	entry.Time = &r.time
+	entry.Time, entry.CopyRoom = &r.time, r.limits.pressure.CopyRoom
 	if polls := r.host.LongPolls(); polls != nil && leads {
 		entry.OnAppended = polls.ServeStreams
 	}

@@ -148,7 +148,7 @@ func (r *Replica) maybeCompact() {
 			out.w = pacedWriter{w, pause}
 			return snap.WriteLocal(out)
 		})
-		if err != nil && !errors.Is(err, errAbandoned) && r.limits.gate != nil {
+		if err != nil && !errors.Is(err, errAbandoned) && !errors.Is(err, store.ErrRevoked) && r.limits.gate != nil {
 			r.limits.gate.SnapshotFailed(r.partition, out.written, err)
 		}
 		r.host.Post(r, func() { r.compacted(ref, files, err) })
@@ -160,11 +160,16 @@ func (r *Replica) compacted(ref *wal.SnapshotRef, files *store.Files, err error)
 	if err != nil || !r.running() {
 		files.Close()
 		r.compact.running = false
-		if err != nil && !errors.Is(err, errAbandoned) {
+		switch {
+		case err == nil, errors.Is(err, errAbandoned):
+			return
+		case errors.Is(err, store.ErrRevoked):
+			r.logger.Info("postponed log compaction: a write needed the memory of its snapshot")
+		default:
 			r.logger.Error("log compaction failed; will retry", "error", err)
-			// The host requests the first snapshot after a split only once, and cannot delete the parent's replica without it.
-			r.compact.retryAt = r.ticks + uint64(r.timing.ElectionTicks)
 		}
+		// The host requests the first snapshot after a split only once, and cannot delete the parent's replica without it.
+		r.compact.retryAt = r.ticks + uint64(r.timing.ElectionTicks)
 		return
 	}
 	if newest := r.log.Snapshot(); newest != nil && newest.Index > ref.Index {

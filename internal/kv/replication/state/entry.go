@@ -22,6 +22,8 @@ type Entry struct {
 	// MayMiss makes Apply return Effects.Missed instead of waiting for cold values. Loads is what the last attempt returned, or nil.
 	MayMiss bool
 	Loads   *store.Loads
+	// CopyRoom, unless it is 0, is the memory that the entry may take before it revokes the open snapshots; see store.Store.LimitCopies.
+	CopyRoom int64
 }
 
 // Time is the time that the readers of a store use.

@@ -65,6 +65,10 @@ func (m *Machine) Apply(s *Store, e Entry, o Observer) (Effects, error) {
 	s.lock()
 	ctx.SetStore(st, m.partitions)
 	st.Feed.BeginChanges()
+	limitsCopies := e.CopyRoom > 0 && st.HasSnapshots()
+	if limitsCopies {
+		st.LimitCopies(e.CopyRoom)
+	}
 	if e.Notify && st.Access() < store.Following {
 		m.notifier.Begin(ctx)
 	}
@@ -77,6 +81,9 @@ func (m *Machine) Apply(s *Store, e Entry, o Observer) (Effects, error) {
 		n, missed, err = m.executeCold(e, o)
 	} else {
 		n, err = m.execute(&e.Batch, o)
+	}
+	if limitsCopies {
+		st.LimitCopies(0)
 	}
 	ctx.CollectsAppended, ctx.Appended = false, nil
 	m.notifier.End()

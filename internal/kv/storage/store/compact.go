@@ -110,7 +110,7 @@ func (tb *table) chooseVictim() bool {
 	best, bestLive := uint32(0), 1-0.5/float64(tb.garbageDivisor())
 	for n := range a.chunks {
 		c := &a.chunks[n]
-		if c.data == nil || a.isOpen(uint32(n)) || tb.index.isFrozen(c.epoch) {
+		if c.data == nil || a.isOpen(uint32(n)) || tb.isHeld(c.epoch) {
 			continue
 		}
 		if live := float64(c.liveBytes()) / float64(len(c.data)); live < bestLive {

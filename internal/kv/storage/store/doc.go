@@ -3,7 +3,7 @@
 // It is designed for tens of millions of keys in one Go process. The index is a pointer-free table of 8-byte entries,
 // and records are stored in large byte arenas, so the garbage collector has almost nothing to scan. The work of a
 // single operation does not grow with the number of keys, so there are no long pauses. Snapshots are copy-on-write and
-// can be written out concurrently with writes.
+// can be written out concurrently with writes. A write that would copy too much revokes them (revoke.go).
 //
 // # Layout
 //

@@ -23,7 +23,8 @@ func (s *Store) Export(keys [][]byte) []byte {
 			}
 		}
 	}
-	p := &Snapshot{nodes: s.nodes.bodies, seed: s.seed, revision: s.revision, count: len(records), collections: collections}
+	nodes := newFrozenTable(nil, s.nodes.bodies)
+	p := &Snapshot{table: nodes, seed: s.seed, revision: s.revision, count: len(records), collections: collections}
 	if s.Tiering.tier != nil {
 		p.cold = (*tieredNodes)(&s.Tiering)
 	}

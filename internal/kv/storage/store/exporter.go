@@ -93,7 +93,7 @@ func (e *Exporter) tier() *tier {
 	return nil
 }
 
-// Err returns the error if Next could not read a cold value or the temporary file.
+// Err returns the error if Next could not read a cold value or the temporary file, or ErrRevoked.
 func (e *Exporter) Err() error { return e.err }
 
 // Next returns the next piece, or nil after an error. It needs no lock.
@@ -187,9 +187,10 @@ func (e *Exporter) writeLeaves(view *Snapshot, b *bufio.Writer, r record) (compl
 	complete = true
 	for i, root := range c.roots() {
 		var leaves []uint32
-		from, size, t := e.next.ranks[i], 0, tree.Tree{Root: root, Nodes: view.nodes}
+		from, size := e.next.ranks[i], 0
+		t := tree.Tree{Root: root, Nodes: view.table}
 		t.EachLeafNodeFrom(from, func(l tree.Leaf) bool {
-			body := view.nodes.Node(l.ID)
+			body := view.table.Node(l.ID)
 			if size += len(body); isLeafStub(body) {
 				size += int(leafRef(body).Length)
 			}

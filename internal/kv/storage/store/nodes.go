@@ -76,8 +76,10 @@ func (t *treeNodes) Edit(id uint32) []byte {
 
 // accountPinned counts memory that the store has released as pinned if a snapshot may still reference it.
 func (t *treeNodes) accountPinned(epoch uint32, bytes int) {
-	if t.index.isFrozen(epoch) {
-		t.pinned += int64(bytes)
+	tb := (*table)(t)
+	if tb.isHeld(epoch) {
+		tb.pinned += int64(bytes)
+		tb.enforceCopyLimit()
 	}
 }
 
@@ -154,17 +156,6 @@ func (t *nodeTable) bytes() int64 {
 	const pageBytes = 4 << 10
 	return t.allocated + int64(len(t.pages))*pageBytes + int64(cap(t.ids[leafClass].vacant)+cap(t.ids[innerClass].vacant))*4
 }
-
-// frozenNodes is a snapshot's read-only view of the nodes.
-type frozenNodes [][][]byte
-
-func (f frozenNodes) Node(id uint32) []byte { return f[id/pageNodes][id%pageNodes] }
-func (frozenNodes) Edit(uint32) []byte      { panic("store: a snapshot is read-only") }
-func (frozenNodes) Put(uint32, []byte)      { panic("store: a snapshot is read-only") }
-func (frozenNodes) New([]byte, bool) uint32 { panic("store: a snapshot is read-only") }
-func (frozenNodes) Free(uint32)             { panic("store: a snapshot is read-only") }
-
-func (t *nodeTable) freeze() frozenNodes { return slices.Clone(t.bodies) }
 
 // garbageTree is an unreferenced subtree. Large ones are freed incrementally, so that no single operation stalls.
 type garbageTree struct {

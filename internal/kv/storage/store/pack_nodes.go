@@ -69,7 +69,7 @@ func (ti *Tiering) PackNodes() {
 			ti.keys.index.writable(uint32(n)).slots[i] = moved
 		}
 	}
-	if ti.keys.index.snapshots > 0 {
+	if ti.keys.hasHolders() {
 		ti.keys.pinned += max(ti.keys.nodes.bytes()-packed.allocated-ti.keys.splitLeftovers.bytes-ti.keys.splitLeftovers.tableBytes, 0)
 	}
 	ti.keys.nodes, ti.keys.garbageTrees, ti.keys.splitLeftovers.nodes = packed, nil, 0

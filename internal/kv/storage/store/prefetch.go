@@ -48,8 +48,8 @@ func (s *Store) Prefetch(keys [][]byte) (sum uint64) {
 func (sn *Snapshot) prefetch(entries []entry) {
 	var records [MaxPrefetch]record
 	for i, e := range entries {
-		if l := e.location(); e != 0 && sn.chunks[l.chunk()] != nil {
-			records[i] = sn.recordAt(l)
+		if e != 0 {
+			records[i] = sn.table.record(e.location())
 		}
 	}
 	prefetchRecords(records[:])

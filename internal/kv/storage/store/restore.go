@@ -36,10 +36,11 @@ func (s *Store) RestoreOnly(r io.Reader, keep func(key []byte) bool) error {
 	if err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
-	if s.index.snapshots > 0 {
+	if s.hasHolders() {
 		s.pinned += s.arena.allocated + s.nodes.allocated
 	}
 	fresh.index.snapshots, fresh.pinned = s.index.snapshots, s.pinned
+	fresh.holders = s.holders
 	fresh.wantedDivisor, fresh.splitLeftovers.own = s.wantedDivisor, s.splitLeftovers.own
 	s.table = fresh.table
 	s.revision, s.tombstones = fresh.revision, fresh.tombstones

@@ -121,7 +121,8 @@ func (s *Store) Rollback() {
 	for _, n := range b.nodes {
 		(*treeNodes)(&s.table).restore(n)
 	}
-	for _, k := range slices.Backward(b.keys) {
+	for i, k := range slices.Backward(b.keys) {
+		b.keys[i] = priorKey{} // or all saved values would take their memory twice by the end
 		if k.record != nil {
 			r := k.record
 			s.set(r.key(), r.storedValue(), r.storedKind(), r.expireAt(), r.version(), true)

@@ -54,3 +54,18 @@ func TestTheUndoLogCopiesNoValueForANewExpiryTimeOrName(t *testing.T) {
 		require.Empty(t, k.record)
 	}
 }
+
+func TestRollbackKeepsNoCopyOfWhatItHasRestored(t *testing.T) {
+	s := filledStore(100, 1000)
+	s.Begin()
+	log := s.undo
+	for i := range 100 {
+		s.Delete(benchKey(nil, i))
+	}
+	s.Rollback()
+	require.Equal(t, 100, s.Len())
+	require.NotEmpty(t, log.keys)
+	for _, k := range log.keys {
+		require.Empty(t, k.record)
+	}
+}

@@ -88,7 +88,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type Snapshot struct {
 	store       *Store
 	segments    [][]entry
-	chunks      [][]byte
+	table       *frozenTable
 	seed        uint64
 	revision    uint64
 	count       int
@@ -99,7 +99,6 @@ type Snapshot struct {
 	metadata    metadata
 	blocks      blockSet
 	staged      stagedValues
-	nodes       frozenNodes
 	collections [NumKinds]int
 	incoming    frozenIncoming
 	isSorted    bool // see Sort
@@ -119,7 +118,7 @@ func (s *Store) Snapshot() *Snapshot {
 	p := &Snapshot{
 		store:      s,
 		segments:   make([][]entry, 0, len(s.index.segments)),
-		chunks:     make([][]byte, len(s.arena.chunks)),
+		table:      s.freeze(),
 		seed:       s.seed,
 		revision:   s.revision,
 		count:      s.Len(),
@@ -130,7 +129,6 @@ func (s *Store) Snapshot() *Snapshot {
 		metadata:   s.metadata.freeze(),
 		blocks:     s.blocks.clone(),
 		staged:     s.Staging.values.freeze(),
-		nodes:      s.nodes.freeze(),
 
 		collections: s.collections,
 		incoming:    s.Incoming.freeze(),
@@ -140,15 +138,9 @@ func (s *Store) Snapshot() *Snapshot {
 			p.segments = append(p.segments, seg.slots)
 		}
 	}
-	for n := range s.arena.chunks {
-		p.chunks[n] = s.arena.chunks[n].data
-	}
 	if p.tier = s.Tiering.freeze(); p.tier != nil {
-		p.cold = &fileSource{frozenNodes: p.nodes, tier: s.Tiering.tier}
+		p.cold = &fileSource{frozenTable: p.table, tier: s.Tiering.tier}
 	}
-	s.index.epoch++
-	s.index.snapshots++
-	s.compact.victim = 0 // the snapshot now pins that chunk
 	return p
 }
 
@@ -166,17 +158,12 @@ func (sn *Snapshot) Release() {
 	}
 	sn.tier.release()
 	sn.blocks.close()
-	s := sn.store
-	s.index.snapshots--
-	if s.index.snapshots == 0 {
-		s.pinned, s.index.copied = 0, 0
-	}
-	s.compact.notBefore = 0
+	sn.store.unfreeze(sn.table)
 	*sn = Snapshot{}
 }
 
 // WriteTo serializes the snapshot. It needs no lock and may be called any time before Release. It returns the number of
-// bytes written and any error from w or from a value file.
+// bytes written, and ErrRevoked or any error from w or from a value file.
 func (sn *Snapshot) WriteTo(w io.Writer) (int64, error) {
 	if sn.HasCold() {
 		return sn.tier.fill(w, sn.writeOutline)
@@ -197,6 +184,7 @@ func (sn *Snapshot) writeChecked(w io.Writer, format uint32) (int64, error) {
 }
 
 func (sn *Snapshot) writeSections(sum *checksumWriter, format uint32) (err error) {
+	defer CatchFailure(&err)
 	b := bufio.NewWriterSize(sum, snapshotBuffered)
 
 	buckets := sn.tombstones[:]
@@ -231,17 +219,19 @@ func (sn *Snapshot) treeNodes() tree.Nodes {
 	if sn.cold != nil {
 		return sn.cold
 	}
-	return sn.nodes
+	return sn.table
 }
 
 // ownRecord is like Store.ownRecord.
 func (sn *Snapshot) ownRecord(e entry) record {
-	if l := e.location(); e != 0 && sn.chunks[l.chunk()] != nil {
-		if r := record(sn.chunks[l.chunk()][l.offset():]); !sn.foreign.has(r.key()) {
-			return r
-		}
+	if e == 0 {
+		return nil
 	}
-	return nil
+	r := sn.table.record(e.location())
+	if r == nil || sn.foreign.has(r.key()) {
+		return nil
+	}
+	return r
 }
 
 // head encodes the header and the tombstone summary.

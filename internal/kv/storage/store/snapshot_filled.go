@@ -50,7 +50,7 @@ type coldSource interface {
 
 // fileSource is the coldSource of a snapshot that holds no lock. It panics with a readFailure.
 type fileSource struct {
-	frozenNodes
+	*frozenTable
 	tier  *tier
 	found map[uint32]int64 // may be nil; see frozenTier
 }
@@ -58,7 +58,7 @@ type fileSource struct {
 func (f *fileSource) item(r record) Item { return r.withValue(f.tier.mustRead(r.ref(), false)) }
 
 func (f *fileSource) Node(id uint32) []byte {
-	body := f.frozenNodes.Node(id)
+	body := f.frozenTable.Node(id)
 	if !isLeafStub(body) {
 		return body
 	}
@@ -69,8 +69,7 @@ func (f *fileSource) Node(id uint32) []byte {
 }
 
 // writeOutline writes everything but the final checksum.
-func (sn *Snapshot) writeOutline(to outline) (err error) {
-	defer CatchFailure(&err)
+func (sn *Snapshot) writeOutline(to outline) error {
 	outlined, sum := sn.outlinedTo(to)
 	return outlined.writeSections(sum, sn.format())
 }
@@ -103,7 +102,8 @@ func (sn *Snapshot) outlineAsCopy(b *bufio.Writer, to outline) error {
 
 // outlineLeaf adds a leaf to the outline, as one block. It reuses buf.
 func (sn *Snapshot) outlineLeaf(b *bufio.Writer, id uint32, buf *tree.Elements) {
-	if body := sn.nodes.Node(id); isLeafStub(body) {
+	body := sn.table.Node(id)
+	if isLeafStub(body) {
 		sn.addStub(b, leafPart, body[:leafStubBytes])
 	} else {
 		*buf = tree.AppendLeaf((*buf)[:0], body)

@@ -87,9 +87,8 @@ func (sn *Snapshot) writeLocal(w io.Writer, found map[uint32]int64) (err error) 
 		_, err = sn.WriteTo(w)
 		return err
 	}
-	defer CatchFailure(&err)
 	local := *sn
-	local.found, local.cold = found, &fileSource{frozenNodes: sn.nodes, tier: sn.tier.tier, found: found}
+	local.found, local.cold = found, &fileSource{frozenTable: sn.table, tier: sn.tier.tier, found: found}
 	_, err = local.writeChecked(w, formatWithStubs)
 	return err
 }
@@ -102,7 +101,7 @@ func (sn *Snapshot) writeStub(b *bufio.Writer, r record) {
 }
 
 func (sn *Snapshot) writeLeafBlock(b *bufio.Writer, l tree.Leaf) {
-	body, isCold := sn.nodes.Node(l.ID), byte(0)
+	body, isCold := sn.table.Node(l.ID), byte(0)
 	if isLeafStub(body) {
 		sn.found[leafRef(body).File] += coldLength(body)
 		body, isCold = body[:leafStubBytes], 1

@@ -20,7 +20,7 @@ func (sn *Snapshot) Sort() { sn.isSorted = true }
 func (sn *Snapshot) eachRecord(f func(record) bool) {
 	if sn.isSorted {
 		for _, n := range sn.sortedLocations() {
-			if !f(sn.recordAt(location(n))) {
+			if !f(sn.table.record(location(n))) {
 				return
 			}
 		}
@@ -39,10 +39,8 @@ func (sn *Snapshot) eachRecord(f func(record) bool) {
 			}
 		}
 	}
-	stubs.each(func(l location) bool { return f(sn.recordAt(l)) })
+	stubs.each(func(l location) bool { return f(sn.table.record(l)) })
 }
-
-func (sn *Snapshot) recordAt(l location) record { return sn.chunks[l.chunk()][l.offset():] }
 
 // sortedLocations returns the locations of all records in the order that Sort describes.
 func (sn *Snapshot) sortedLocations() []uint64 {
@@ -64,13 +62,13 @@ func (sn *Snapshot) sortedLocations() []uint64 {
 	// The unused bits of a location hold the leading bits of its rank, so that few comparisons have to visit the records.
 	dropped := max(bits.Len64(sn.revision-oldest)-(64-locationBits), 0)
 	for i, l := range all {
-		all[i] |= rank(sn.recordAt(location(l))) >> dropped << locationBits
+		all[i] |= rank(sn.table.record(location(l))) >> dropped << locationBits
 	}
 	slices.SortFunc(all, func(a, b uint64) int {
 		if a>>locationBits != b>>locationBits {
 			return cmp.Compare(a, b)
 		}
-		x, y := sn.recordAt(location(a&locationMask)), sn.recordAt(location(b&locationMask))
+		x, y := sn.table.record(location(a&locationMask)), sn.table.record(location(b&locationMask))
 		return cmp.Or(cmp.Compare(rank(x), rank(y)), bytes.Compare(x.key(), y.key()))
 	})
 	for i := range all {

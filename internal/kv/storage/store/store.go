@@ -165,6 +165,7 @@ func (s *Store) amortizeCleanup(written int) {
 	if s.arena.groups.resize(s.Len(), s.arena.live) {
 		s.compact.notBefore = 0
 	}
+	s.enforceCopyLimit()
 	s.compactSome(written)
 	if len(s.garbageTrees) > 0 && s.undo == nil {
 		s.Reclaim(reclaimStep)
@@ -191,7 +192,7 @@ func (s *Store) clear(anchor []byte) {
 	s.Stamps.reset()
 	s.revision++
 	s.recordChange(ChangeClear, String, anchor, nil, 0)
-	if s.index.snapshots > 0 {
+	if s.hasHolders() {
 		s.pinned += s.arena.allocated + s.nodes.allocated + s.index.copied + int64(s.index.slots)*8
 	}
 	empty := newIndex(s.index.epoch)

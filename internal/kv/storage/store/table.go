@@ -16,8 +16,9 @@ type table struct {
 	nodes          nodeTable     // tree nodes of large collections
 	garbageTrees   []garbageTree // trees of deleted collections, not yet freed
 	compact        compaction
-	wantedDivisor  int   // see LimitGarbage
-	pinned         int64 // size of the freed chunks that an open snapshot may still reference
+	wantedDivisor  int      // see LimitGarbage
+	pinned         int64    // size of the freed chunks that an open snapshot may still reference
+	holders        *holders // nil until the first snapshot
 	expiry         expiry
 	collections    [NumKinds]int // number of keys of each non-string kind
 	databases      databases
@@ -89,6 +90,7 @@ func (tb *table) allocate(size int, slot uint16, kind Kind, inspectOnSplit bool)
 
 // release frees a record, and its chunk if no live record remains in it.
 func (tb *table) release(l location, r record) {
+	tb.countSaved(l, r)
 	if tb.arena.release(l, r) {
 		tb.freeChunk(l.chunk())
 	}

@@ -150,7 +150,7 @@ func (ti *Tiering) CollectUnused(t *Transfer, force bool) (complete bool) {
 	hand := &ti.hand
 	return ti.walk(t, hand, func(ti *Tiering, n int) {
 		c := &ti.keys.arena.chunks[n]
-		if c.live == 0 || c.group == stubGroup || !force && ti.keys.index.isFrozen(c.epoch) {
+		if c.live == 0 || c.group == stubGroup || (!force && ti.keys.isHeld(c.epoch)) {
 			return
 		}
 		before := len(t.items)
@@ -173,7 +173,7 @@ func (ti *Tiering) CollectUnused(t *Transfer, force bool) (complete bool) {
 	}, func(ti *Tiering, n int) {
 		page := ti.keys.nodes.pages[n]
 		for i, body := range ti.keys.nodes.bodies[n] {
-			isKept := atomic.LoadUint32(&page.used[i/32])&(1<<(i%32)) != 0 || ti.keys.index.isFrozen(page.epochs[i])
+			isKept := atomic.LoadUint32(&page.used[i/32])&(1<<(i%32)) != 0 || ti.keys.isHeld(page.epochs[i])
 			switch {
 			case len(body) < max(ti.tier.MinBytes, 1) || len(body) > maxSpillBytes || isKept && !force:
 			case t.bytes < transferBytes:
@@ -299,7 +299,7 @@ func (ti *Tiering) Install(t *Transfer) {
 // evacuate frees a chunk that has lost most of its records, by moving the others.
 func (tb *table) evacuate(n uint32) {
 	c := &tb.arena.chunks[n]
-	if c.data == nil || tb.arena.isOpen(n) || tb.index.isFrozen(c.epoch) || c.liveBytes() > int64(len(c.data))/2 {
+	if c.data == nil || tb.arena.isOpen(n) || tb.isHeld(c.epoch) || c.liveBytes() > int64(len(c.data))/2 {
 		return
 	}
 	// The chunk's number is reused as soon as its last record has moved, so iterate over its memory.

@@ -31,7 +31,7 @@ func (s *Store) Usage() Usage {
 		Garbage:     s.arena.used - s.arena.live + s.pinned + s.index.copied,
 		NextShrink:  s.expiry.earliest,
 		Estimated:   s.splitLeftovers.remain() || s.Tiering.ShouldPackNodes(),
-		Frozen:      s.index.snapshots > 0,
+		Frozen:      s.hasHolders(),
 		Compactable: s.compact.victim != 0 || s.hasGarbage(),
 		Divisor:     s.wantedDivisor,
 	}
