@@ -98,20 +98,3 @@ func TestPendingEntriesCannotOverfillAPod(t *testing.T) {
 	require.Contains(t, reply, "OOM the command needs about")
 	require.NotContains(t, do(fmt.Sprint("XREADGROUP GROUP ", groups-1, " c COUNT 1 NOACK STREAMS s >")), "OOM")
 }
-
-func TestTransactionsThatChangeManyLongStringsAreRefused(t *testing.T) {
-	send := startSmallNode(t)
-	do := func(line string) string { return send(strings.Fields(line)...) }
-	for i := range 42 {
-		require.Equal(t, "1000001", do(fmt.Sprint("SETRANGE k", i, " 1000000 x")))
-	}
-	require.Equal(t, "OK", do("MULTI"))
-	for i := range 42 {
-		require.Equal(t, "QUEUED", do(fmt.Sprint("SETBIT k", i, " 0 1")))
-	}
-	require.Contains(t, do("EXEC"), "OOM the command needs about")
-	const setBits = "for i = 0, ARGV[1] do redis.call('setbit', 'k' .. i, 0, 1) end return 'done'"
-	require.Contains(t, send("EVAL", setBits, "0", "41"), "its writes were rolled back")
-	require.Equal(t, "0", do("GETBIT k0 0"))
-	require.Equal(t, "done", send("EVAL", setBits, "0", "5"))
-}

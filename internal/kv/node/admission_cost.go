@@ -16,8 +16,6 @@ func (a *admission) refuseCostly(r *replica.Replica, writes []*replica.Request) 
 		lasting, refusal := int64(0), ""
 		if mayBeRefused(req) {
 			lasting, refusal = a.admitCost(r, req.Call, countsValues)
-		} else if countsValues && needsCapacity(req) {
-			refusal = a.checkStep(r, req.Call)
 		}
 		if refusal == "" {
 			reserved += lasting
@@ -66,23 +64,6 @@ func (a *admission) admitCost(r *replica.Replica, c *command.Call, countsValues 
 		return 0, a.message(v)
 	}
 	return cost.Lasting, ""
-}
-
-// checkStep returns the error reply for a first step of a cross-partition transaction that changes too many long strings, or "".
-func (a *admission) checkStep(r *replica.Replica, c *command.Call) (refusal string) {
-	if c.Spec.Step != command.StepLock && c.Spec.Step != command.StepDecide {
-		return ""
-	}
-	var bytes int64
-	r.State().View(func(st *store.Store) { bytes = c.StepMemory(st) })
-	if bytes <= capacity.MinWorkingBytes {
-		return ""
-	}
-	v := a.ledger.CheckWorking(a.clock.Monotonic(), r.Partition(), bytes, 0)
-	if v.Outcome == capacity.Admit {
-		return ""
-	}
-	return a.message(v)
 }
 
 func costOf(r *replica.Replica, c *command.Call, countsValues bool) (cost command.Cost) {

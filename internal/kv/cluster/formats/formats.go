@@ -140,7 +140,8 @@ const (
 	// BoundedWork gives a JSON command one limit for all its work, and limits the memory of its filters. Before, each path and document has
 	// a limit of its own. It also limits the work of glob patterns, and applies command.Cost to the commands of scripts.
 	// It counts the tables that a script is still decoding toward its memory, and its messages and rollback copies toward the growth
-	// limit. The scripts and JSON commands of a transaction share a command.WorkLimit.
+	// limit. The scripts and JSON commands of a transaction share a command.WorkLimit. That and a script's steps include the work of set
+	// operations and other costly commands.
 	BoundedWork = 8
 	// NumberedReports changes nothing in the log. A primary that writes it reads only the numbered reports of its standby.
 	NumberedReports = 8

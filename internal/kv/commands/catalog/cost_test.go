@@ -2,6 +2,7 @@ package catalog_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 )
 
 const tooLong = "-ERR the command would take too long"
@@ -77,18 +79,23 @@ func TestPatternsInOldLogEntriesHaveNoLimit(t *testing.T) {
 	require.Equal(t, "*0\r\n", runLine(t, c, keys))
 }
 
-func TestTransactionsCountEveryStringThatTheyChange(t *testing.T) {
+func TestTransactionsThatMayBeUndoneCountEveryStringThatTheyChange(t *testing.T) {
 	c := catalogtest.NewContext()
-	var transaction command.Transaction
-	for i := range 10 {
-		runLine(t, c, fmt.Sprint("SETRANGE k", i, " 99999 x"))
-		for bit := range 2 {
-			call := catalogtest.Call(t, fmt.Sprint("SETBIT k", i, " ", bit, " 1"))
+	memoryWith := func(lines ...string) int64 {
+		for i := range 10 {
+			runLine(t, c, fmt.Sprint("SETRANGE k", i, " 99999 x"))
+			lines = append(lines, fmt.Sprint("SETBIT k", i, " 0 1"), fmt.Sprint("SETBIT k", i, " 1 1"))
+		}
+		var transaction command.Transaction
+		for _, line := range lines {
+			call := catalogtest.Call(t, line)
 			transaction.Add(call.Spec, call.Args, 2)
 		}
+		spec, args := transaction.Command(nil)
+		return command.NewCall(spec, args, 2).Cost(c.Store, true).Memory
 	}
-	spec, args := transaction.Command(nil)
-	require.EqualValues(t, 1_000_000, command.NewCall(spec, args, 2).Cost(c.Store, true).Memory)
+	require.EqualValues(t, 100_000, memoryWith())
+	require.EqualValues(t, 1_000_000, memoryWith("JSON.TYPE a", "JSON.TYPE b"))
 }
 
 func TestABatchCountsEachCopiedValueOnce(t *testing.T) {
@@ -100,10 +107,57 @@ func TestABatchCountsEachCopiedValueOnce(t *testing.T) {
 	require.Equal(t, []int64{0, 0, 1_000_001, 0}, copied)
 }
 
-func TestALockCountsAllItsStringsButTheLongest(t *testing.T) {
+// costlyLines have one command for each way in which work is counted.
+var costlyLines = []string{
+	"SINTERCARD 2 s s", "SUNIONSTORE d s", "ZRANGESTORE d z 0 -1", "SORT_RO s LIMIT 0 1", "LCS a a LEN", "PFCOUNT h h h h h h h h",
+	"GEORADIUS_RO z -180 -85 100 km COUNT 1", "SSCAN s 0 COUNT 10000 MATCH none",
+}
+
+// callsWithin returns how often a script can repeat a command in a three hundredth of its steps.
+func callsWithin(t *testing.T, c *command.Context, format int, line string) int {
+	const loop = "for i = 1, ARGV[1] do redis.call(unpack(ARGV, 2)) end"
+	for calls := 1; ; calls *= 2 {
+		args := append([][]byte{[]byte("EVAL"), []byte(loop)}, catalogtest.Args(fmt.Sprint("0 ", calls, " ", line))...)
+		spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Caller{Format: format})
+		call := command.NewCall(spec, args, 2)
+		c.WorkLimit = command.NewWorkLimit(-2990) // each missing command lowers the limit by 5,000 steps
+		call.Run(c)
+		reply := string(call.Out.Buf)
+		if reply != "$-1\r\n" {
+			require.Contains(t, reply, "Script stopped", line)
+			return calls / 2
+		}
+	}
+}
+
+func TestScriptsCountCostlyCommandsExceptInOldLogEntries(t *testing.T) {
 	c := contextWithMembers(t)
-	runLine(t, c, "SETRANGE c 99999 x")
-	runLine(t, c, "SETRANGE d 9999 x")
-	lock := catalogtest.Args("ringkv.lockmore id lock program b c d s none")
-	require.EqualValues(t, 110_000, command.NewCall(catalog.Commands.Lookup(lock[0]), lock, 2).StepMemory(c.Store))
+	runLine(t, c, "SETRANGE a 600 x")
+	runLine(t, c, "PFADD h x")
+	for _, line := range costlyLines {
+		calls := callsWithin(t, c, formats.BoundedWork, line)
+		require.GreaterOrEqual(t, calls, 4, line)
+		require.LessOrEqual(t, calls, 16, line)
+	}
+	require.Greater(t, callsWithin(t, c, formats.BoundedWork-1, "LCS a a LEN"), 100)
+}
+
+func TestTransactionsThatRepeatCostlyCommandsFailAsAWhole(t *testing.T) {
+	c := catalogtest.NewContext()
+	runLine(t, c, "SETRANGE b 4000000 x")
+	run := func(line string, times int) string {
+		var transaction command.Transaction
+		for _, each := range append([]string{"INCR n"}, slices.Repeat([]string{line}, times)...) {
+			call := catalogtest.Call(t, each)
+			transaction.Add(call.Spec, call.Args, 2)
+		}
+		spec, args := transaction.Command(nil)
+		call := command.NewCall(spec, args, 2)
+		call.Run(c)
+		return string(call.Out.Buf)
+	}
+	require.Equal(t, "-"+command.ErrTransactionTooLong+"\r\n", run("BITOP NOT d b", 200))
+	require.Equal(t, ":0\r\n", runLine(t, c, "EXISTS n"))
+	require.NotContains(t, run("BITOP NOT d b", 10), "-")
+	require.NotContains(t, run("BITCOUNT b 0 1000", 2000), "-", "only the range counts")
 }

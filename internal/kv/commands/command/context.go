@@ -119,13 +119,14 @@ type Context struct {
 	readAt  uint64
 	reads   *ReadSet // see CollectReads
 
-	// SearchSteps counts the work of paths in JSON documents and of lookups in Bloom filters, in the steps of package document. It is
-	// the same on every replica. A script clears it before each command.
+	// SearchSteps counts the work of paths in JSON documents, lookups in Bloom filters and digests in conditions, in the steps of package
+	// document. It is the same on every replica. A script clears it before each command.
 	SearchSteps int64
 	// DocumentWork belongs to the last JSON command.
 	DocumentWork *document.Work
 	// WorkLimit belongs to the running transaction.
 	WorkLimit WorkLimit
+	work      int64 // see CountWork
 
 	grown  int64         // see Grown
 	growth growthAccount // see LimitGrowth

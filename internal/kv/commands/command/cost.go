@@ -16,6 +16,8 @@ type Cost struct {
 	Memory int64
 	// Lasting is the data that a call adds although it works on a full node, such as the pending entries of a consumer group.
 	Lasting int64
+	// Visits is the number of elements that the call visits, if its arguments and its reply do not show that.
+	Visits int64
 	// Refusal, if it is set, is the error for a call that would take too long.
 	Refusal string
 }
@@ -37,8 +39,9 @@ const ErrTooMuchWork = "ERR the command would take too long: name each key only 
 
 // CostOfVisits returns the Cost of a call that visits that many elements of some keys. size returns the visits for one pass over a key.
 func CostOfVisits(visits int64, keys [][]byte, size func(key []byte) int64) Cost {
+	cost := Cost{Visits: visits}
 	if visits <= maxRepeatedVisits {
-		return Cost{}
+		return cost
 	}
 	seen := map[string]bool{}
 	for _, key := range keys {
@@ -49,9 +52,9 @@ func CostOfVisits(visits int64, keys [][]byte, size func(key []byte) int64) Cost
 		}
 	}
 	if visits > maxRepeatedVisits {
-		return Cost{Refusal: ErrTooMuchWork}
+		cost.Refusal = ErrTooMuchWork
 	}
-	return Cost{}
+	return cost
 }
 
 // ElementCount returns the number of elements in a collection of one of the kinds, or 0 for any other key. It may overestimate a small one.
@@ -207,14 +210,17 @@ func (c *Call) Cost(st *store.Store, countsValues bool) (most Cost) {
 	} else {
 		c.Spec.forEachCommand(c.Args, add)
 		if countsValues {
-			most.Memory = max(most.Memory, c.Spec.changedStringBytes(st, c.Args))
+			most.Memory = max(most.Memory, c.Spec.undoBytes(st, c.Args))
 		}
 	}
 	return most
 }
 
-// changedStringBytes returns the size of the strings that a transaction changes. A snapshot or a rollback may need them all as they were.
-func (s *Spec) changedStringBytes(st *store.Store, args [][]byte) (bytes int64) {
+// undoBytes returns the size of the strings that a transaction changes, if it keeps copies of them all for a rollback.
+func (s *Spec) undoBytes(st *store.Store, args [][]byte) (bytes int64) {
+	if !s.MayAccessUndeclared && !s.IsDeferrable(args) && !s.sharesWork(args) {
+		return 0
+	}
 	saved := map[string]bool{}
 	s.forEachCommand(args, func(s *Spec, args [][]byte) {
 		if s.IsWrite() && s.Group != "generic" && s.WhenFull == nil && !s.replacesValues(args) {
@@ -229,24 +235,6 @@ func (s *Spec) changedStringBytes(st *store.Store, args [][]byte) (bytes int64) 
 		}
 	})
 	return bytes
-}
-
-// StepMemory returns the bytes that a step of a cross-partition transaction may make a replica copy. A lock stands for the writes that
-// follow it and cannot be refused, so it counts all its strings but the longest. The caller must hold the store's read lock.
-func (c *Call) StepMemory(st *store.Store) int64 {
-	if c.Spec.Step == StepDecide {
-		return c.Spec.changedStringBytes(st, c.Args)
-	}
-	var total, longest int64
-	c.Spec.AnyKey(c.Args, func(key []byte) bool {
-		it, _ := st.Head(key)
-		if it.Kind == store.String && it.Len() >= minLoadBytes {
-			total += int64(it.Len())
-			longest = max(longest, int64(it.Len()))
-		}
-		return false
-	})
-	return total - longest
 }
 
 // CostOf returns the cost of a single command, without the copies of large values.

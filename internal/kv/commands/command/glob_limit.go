@@ -12,11 +12,15 @@ const ErrPatternTooSlow = "ERR the command would take too long: use a shorter pa
 // A Glob may compare baseGlobSteps characters, and globPasses for each byte of the names.
 const baseGlobSteps, globPasses = 100_000_000, 32
 
+// These convert the work of a Glob for Context.CountWork.
+const stepsPerName, comparisonsPerStep = 2, 16
+
 // Glob matches the names that one command visits, with a limit on the work for all of them. A pattern can otherwise take its length times
 // the length of each name.
 type Glob struct {
 	pattern []byte
 	matcher globMatcher
+	context *Context
 }
 
 // NewGlob returns a Glob with the syntax of GlobMatch. In old log entries, it has no limit.
@@ -25,7 +29,7 @@ func (c *Context) NewGlob(pattern []byte) Glob {
 	if c.Allows(formats.BoundedWork) {
 		steps = baseGlobSteps
 	}
-	return Glob{pattern, globMatcher{steps: steps, countsStars: true}}
+	return Glob{pattern, globMatcher{steps: steps, countsStars: true}, c}
 }
 
 // Match reports whether a name matches. After the limit, none does.
@@ -35,7 +39,10 @@ func (g *Glob) Match(name []byte) bool {
 	}
 	g.matcher.skip = false
 	g.matcher.steps += globPasses * len(name)
-	return g.matcher.match(g.pattern, name, 0)
+	before := g.matcher.steps
+	matches := g.matcher.match(g.pattern, name, 0)
+	g.context.CountWork(stepsPerName + int64(before-g.matcher.steps)/comparisonsPerStep)
+	return matches
 }
 
 // IsExceeded reports whether the command must fail with ErrPatternTooSlow.

@@ -93,6 +93,7 @@ type Spec struct {
 
 	usesKeys      bool   // the command counts as a use of its keys, for eviction
 	ignoresValues bool   // see IgnoresValues
+	isCostly      bool   // see costlyCommands
 	countsLookups bool   // see Lookups
 	table         *Table // the table that the spec belongs to
 }

@@ -2,8 +2,8 @@ package command
 
 import "github.com/ringkv/ringkv/internal/kv/cluster/formats"
 
-// A script or a JSON path can do a second of work on little data, and a partition serves nothing else during a transaction. Those commands
-// therefore share one limit. If they exceed it, the whole transaction is undone, because its other commands may rely on them.
+// A script, a JSON path or one of costlyCommands can do a second of work, and a partition serves nothing else during a transaction. Those
+// commands therefore share one limit. If they exceed it, the whole transaction is undone, because its other commands may rely on them.
 
 const (
 	// MaxSteps limits a script's instructions plus the cost of its commands. It allows about 250,000 writes, which take a
@@ -19,32 +19,38 @@ const (
 
 // ErrTransactionTooLong is the reply to a transaction that exceeds its WorkLimit.
 const ErrTransactionTooLong = "ERR the transaction would take too long, and nothing that it wrote is kept: " +
-	"put fewer scripts or JSON commands into one transaction"
+	"put fewer slow commands into one transaction"
 
 // WorkLimit counts the steps of one transaction. The zero value has no limit.
 type WorkLimit struct {
 	isSet bool
-	left  int64
+	workAccount
 	// In a log entry, the work of reads can differ between replicas, for example with math.random. They have a limit of their own, and only
 	// they fail if they exceed it.
-	isLogged  bool
-	readsLeft int64
+	isLogged bool
+	reads    workAccount
+}
+
+type workAccount struct {
+	left    int64
+	repeats repeatedWork
 }
 
 // errReadTooLong is the reply to such a read.
-const errReadTooLong = "ERR the reads of the transaction would take too long: put fewer scripts or JSON commands into one transaction"
+const errReadTooLong = "ERR the reads of the transaction would take too long: put fewer slow commands into one transaction"
 
 // NewWorkLimit returns the limit for a transaction with that many commands.
 func NewWorkLimit(commands int) WorkLimit {
-	return WorkLimit{isSet: true, left: MaxSteps + stepsPerCommand*int64(commands)}
+	return WorkLimit{isSet: true, workAccount: workAccount{left: MaxSteps + stepsPerCommand*int64(commands)}}
 }
 
 // IsExceeded reports whether the transaction must be undone.
 func (l *WorkLimit) IsExceeded() bool { return l.isSet && l.left < 0 }
 
-// ScriptSteps returns the step limit of the next script.
-func (l *WorkLimit) ScriptSteps() int64 {
+// BeginScript returns the step limit of the next script.
+func (l *WorkLimit) BeginScript() (steps int64) {
 	if !l.isSet {
+		l.repeats = repeatedWork{}
 		return MaxSteps
 	}
 	return min(MaxSteps, l.left+1)
@@ -66,12 +72,12 @@ func (c *Context) ExecuteCounted(spec *Spec, args [][]byte, r *Reply) bool {
 		c.ExecuteWithin(spec, args, r)
 	case !l.isLogged || spec.IsWrite():
 		c.countWork(spec, args, r)
-	case l.readsLeft < 0:
+	case l.reads.left < 0:
 		r.Error(errReadTooLong)
 	default:
-		l.left, l.readsLeft = l.readsLeft, l.left
+		l.workAccount, l.reads = l.reads, l.workAccount
 		c.countWork(spec, args, r)
-		l.left, l.readsLeft = l.readsLeft, l.left
+		l.workAccount, l.reads = l.reads, l.workAccount
 	}
 	return !l.IsExceeded()
 }
@@ -79,23 +85,25 @@ func (c *Context) ExecuteCounted(spec *Spec, args [][]byte, r *Reply) bool {
 // countWork executes a command that countsWork. A script counts its own steps.
 func (c *Context) countWork(spec *Spec, args [][]byte, r *Reply) {
 	c.DocumentWork = nil
-	c.ExecuteWithin(spec, args, r)
+	c.CountSteps(c.MeasureWork(spec, args, 0, func() { c.ExecuteWithin(spec, args, r) }))
 	if spec.Group == "json" {
 		c.CountSteps(c.DocumentWork.Done() / documentWorkPerStep)
 	}
 }
 
-func (s *Spec) countsWork() bool { return s.Group == "json" || s.Group == "scripting" }
+func (s *Spec) countsWork() bool { return s.Group == "json" || s.Group == "scripting" || s.isCostly }
 
-// sharesWork reports whether a program has more than one command that counts toward a WorkLimit.
+// sharesWork reports whether a program has enough commands that count toward a WorkLimit to exceed it.
 func (s *Spec) sharesWork(args [][]byte) bool {
-	counted := 0
+	var costly, others int
 	s.forEachCommand(args, func(s *Spec, _ [][]byte) {
-		if s.countsWork() {
-			counted++
+		if s.isCostly {
+			costly++
+		} else if s.countsWork() {
+			others++
 		}
 	})
-	return counted > 1
+	return costly > freePasses || others > 1
 }
 
 // runWithinLimit runs the program of a transaction in one partition, under a WorkLimit if it needs one.
@@ -106,7 +114,7 @@ func (p Program) runWithinLimit(c *Context, args [][]byte, r *Reply) {
 		return
 	}
 	c.WorkLimit = NewWorkLimit(p.count)
-	c.WorkLimit.isLogged, c.WorkLimit.readsLeft = spec.IsWrite(), c.WorkLimit.left
+	c.WorkLimit.isLogged, c.WorkLimit.reads = spec.IsWrite(), c.WorkLimit.workAccount
 	defer func() { c.WorkLimit = WorkLimit{} }() // also if a cold value ends the attempt
 	before := c.savepoint(spec.IsWrite(), r)
 	p.Run(c, r)

@@ -9,6 +9,8 @@ const (
 	undoKeyBytes = 128
 	// undoLeafBytes is the size of a tree leaf, which the first change of one of its elements copies.
 	undoLeafBytes = 2 << 10
+	// maxCopiedString is the length above which the store changes a string in place, and saves only the old bytes.
+	maxCopiedString = 64 << 10
 	// smallUndo is the estimate up to which it is not worth finding out whether a collection is smaller than that.
 	smallUndo = 256 << 10
 )
@@ -22,7 +24,6 @@ type undoEstimate struct {
 	// pending is for the values of the last write. It is kept only if that changes something, because the next one would count them again.
 	pending   int64
 	pendingAt uint64 // the revision before that write
-	longest   int64  // of all values
 }
 
 type treeEstimate struct {
@@ -30,8 +31,7 @@ type treeEstimate struct {
 	size  int64 // of the collection, or 0 if it has not been measured
 }
 
-// CountUndo counts a write of a script that is about to run under a GrowthLimit, and returns the estimate. That leaves out the longest
-// value, which a Cost covers.
+// CountUndo counts a write of a script that is about to run under a GrowthLimit, and returns the estimate.
 func (c *Context) CountUndo(spec *Spec, args [][]byte) int64 {
 	u, st := &c.growth.undo, c.Store
 	if st.Revision() != u.pendingAt {
@@ -45,7 +45,7 @@ func (c *Context) CountUndo(spec *Spec, args [][]byte) int64 {
 			u.addKey(st, args[i], copiesValues, len(args)-i-1)
 		}
 	}
-	return u.bytes + u.pending - u.longest
+	return u.bytes + u.pending
 }
 
 // addKey counts a change of a key. operands is the number of arguments after it.
@@ -61,10 +61,8 @@ func (u *undoEstimate) addKey(st *store.Store, key []byte, copiesValue bool, ope
 	switch {
 	case !copiesValue:
 	case !it.HasTrees():
-		if isFirst { // a long string is changed in place, but not while a snapshot is open
-			length := int64(st.ValueLen(key))
-			u.pending += length
-			u.longest = max(u.longest, length)
+		if isFirst && it.Len() <= maxCopiedString {
+			u.pending += int64(st.ValueLen(key))
 		}
 	case it.Kind != store.List && it.Kind != store.Stream: // those mostly change at their ends
 		u.addLeaves(st, key, it, undoLeafBytes*int64(max(operands, 1)))

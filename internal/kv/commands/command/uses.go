@@ -22,12 +22,13 @@ const FetchStep = "ringkv.fetch"
 // IsInspection reports whether the command does not count as a use of its keys.
 func (s *Spec) IsInspection() bool { return !s.usesKeys && slices.Contains(inspections, s.FullName) }
 
-// deriveUses sets usesKeys, countsLookups and ignoresValues.
+// deriveUses sets usesKeys, countsLookups, ignoresValues and isCostly.
 func (s *Spec) deriveUses() {
 	direct := s.HasKeys() && s.Group != "scripting" && (s.Flags&Internal == 0 || slices.Contains(apiCommands, s.Name))
 	s.usesKeys = direct && !s.IsInspection() || s.Name == FetchStep
 	s.countsLookups = direct && s.hasLookups()
 	s.ignoresValues = slices.Contains(valueBlind, s.FullName)
+	s.isCostly = slices.Contains(costlyCommands, s.FullName)
 }
 
 // recordUses records that a command uses its keys. A write calls it first, so that creating a key does not count.

@@ -210,7 +210,6 @@ func (x *execution) reserve(more int64) { x.reserveGrowing(more, 0) }
 func (x *execution) reserveGrowing(more, growth int64) {
 	inline := x.inlineBytes()
 	copies, growth := logCopies*(inline+x.log.blockBytes)+(x.log.bytes-inline)+x.log.stringBytes, x.log.growth+growth
-	copies += x.patched.toReserve()
 	data := x.Cache.bytes + x.all.nameBytes + x.store.Bytes() + x.messageBytes + copies + more
 	if !x.Cluster.Reserve(Memory{Data: data, Script: x.scriptBytes, Growth: growth, Replicated: copies + growth}) {
 		x.stop(ErrNoMemory)

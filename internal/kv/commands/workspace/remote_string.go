@@ -152,22 +152,8 @@ func (s *remoteString) Read(from, to int) []byte {
 
 func (s *remoteString) Patch(length int, patches []store.Patch) {
 	x, old := s.x, s.version
-	if !old.isPatched() {
-		x.patched.add(int64(old.length))
-	}
 	next := &stringVersion{stringSource: old.stringSource, length: max(old.length, length), patches: patches, previous: old}
 	it, _ := x.store.Get(s.key)
 	x.store.Set(s.key, x.newPlaceholder(next), it.ExpireAt)
 	x.stringGrowth += int64(next.length - old.length)
 }
-
-// patchedStrings measures the remote strings that an execution has changed. A replica copies each of them if a snapshot is open.
-type patchedStrings struct{ total, longest int64 }
-
-func (p *patchedStrings) add(length int64) {
-	p.total += length
-	p.longest = max(p.longest, length)
-}
-
-// toReserve leaves out the longest string, so that changing one costs the same whatever its length.
-func (p *patchedStrings) toReserve() int64 { return p.total - p.longest }

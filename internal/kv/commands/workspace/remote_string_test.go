@@ -43,17 +43,6 @@ func TestOnlyTheBytesThatAScriptReadsAreFetched(t *testing.T) {
 	require.EqualValues(t, 4_000_000, c.execute(new(workspace.Cache), c.call("SETRANGE a 20000001 x")).Growth[0])
 }
 
-func TestChangesOfManyLongStringsNeedMemoryForCopies(t *testing.T) {
-	c := newCluster(t, 4)
-	for _, key := range []string{"a", "b", "c"} {
-		c.direct(c.call("SETRANGE " + key + " 999999 x"))
-	}
-	c.memory = 1_500_000
-	require.NoError(t, c.execute(new(workspace.Cache), c.script(runLines, "APPEND a x", "APPEND b x", "APPEND a x")).Err)
-	three := c.script(runLines, "APPEND a x", "APPEND b x", "APPEND c x")
-	require.ErrorIs(t, c.execute(new(workspace.Cache), three).Err, workspace.ErrNoMemory)
-}
-
 func TestAStringIsFetchedWholeAfterManyRanges(t *testing.T) {
 	c := newCluster(t, 4)
 	c.direct(c.call("SETRANGE a 1000000 x"))

@@ -120,7 +120,6 @@ type execution struct {
 
 	strings      []*stringVersion // by the index in their placeholder
 	stringGrowth int64            // what patches have added to their lengths
-	patched      patchedStrings
 
 	log         log
 	mayAddData  bool

@@ -26,6 +26,8 @@ func (s *sketch) mergeKey(c *command.Context, key []byte, r *command.Reply) (it 
 	if !ok || !it.Exists() {
 		return it, ok
 	}
+	const registersPerStep = 32
+	c.CountWork(registers / registersPerStep)
 	var other sketch
 	if !other.decode(it.Value) {
 		r.Error(errCorrupt)

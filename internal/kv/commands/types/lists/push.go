@@ -44,7 +44,7 @@ func lInsert(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	at := -1
-	search(&l, args[3], fullRange(&l, false), func(i int) bool {
+	search(c, &l, args[3], fullRange(&l, false), func(i int) bool {
 		at = i
 		return false
 	})

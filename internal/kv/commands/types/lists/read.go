@@ -60,7 +60,7 @@ func fullRange(l *keyspace.List, reverse bool) searchRange {
 }
 
 // search calls f with the index of each occurrence of element, until f returns false.
-func search(l *keyspace.List, element []byte, where searchRange, f func(i int) bool) {
+func search(c *command.Context, l *keyspace.List, element []byte, where searchRange, f func(i int) bool) {
 	i, step, each := where.from, 1, l.Each
 	if where.reverse {
 		step, each = -1, l.EachBack
@@ -77,6 +77,8 @@ func search(l *keyspace.List, element []byte, where searchRange, f func(i int) b
 		left--
 		return left > 0
 	})
+	const elementsPerStep = 8
+	c.CountWork(int64(where.limit-left) / elementsPerStep)
 }
 
 // LLEN key
@@ -197,7 +199,7 @@ func lPos(c *command.Context, args [][]byte, r *command.Reply) {
 	var found []int
 	where := fullRange(&l, m.reverse)
 	where.limit = m.limit
-	search(&l, args[2], where, func(i int) bool {
+	search(c, &l, args[2], where, func(i int) bool {
 		if m.skip > 0 {
 			m.skip--
 			return true

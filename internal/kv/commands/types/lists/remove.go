@@ -43,7 +43,7 @@ func lRem(c *command.Context, args [][]byte, r *command.Reply) {
 	if limit <= 0 { // 0 means all, and negating MinInt64 overflows
 		limit = math.MaxInt64
 	}
-	n := remove(&l, args[3], count < 0, limit)
+	n := remove(c, &l, args[3], count < 0, limit)
 	l.Save()
 	r.Int(n)
 }
@@ -55,12 +55,12 @@ type run struct{ from, n int }
 const maxRuns = 4096
 
 // remove deletes up to limit occurrences of element and returns the number deleted.
-func remove(l *keyspace.List, element []byte, reverse bool, limit int64) (removed int64) {
+func remove(c *command.Context, l *keyspace.List, element []byte, reverse bool, limit int64) (removed int64) {
 	where := fullRange(l, reverse)
 	for before := int64(-1); before < removed && removed < limit; {
 		before = removed
 		var runs []run
-		search(l, element, where, func(i int) bool {
+		search(c, l, element, where, func(i int) bool {
 			runs = extendRuns(runs, i, reverse)
 			removed++
 			return removed < limit && len(runs) <= maxRuns

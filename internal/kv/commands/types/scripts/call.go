@@ -114,7 +114,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 	}
 	from := len(r.Buf)
 	x.c.SearchSteps = 0
-	x.execute(spec, args, r)
+	repeated := x.c.MeasureWork(spec, args, cost.steps, func() { x.execute(spec, args, r) })
 	if x.permissions != nil && x.listsKeys(spec) && spec.Name != "dbsize" {
 		x.permissions.filter(x.database, spec, r, from)
 	}
@@ -124,7 +124,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 			x.c.OnKeyReady(args[k.Index])
 		}
 	}
-	return x.actualCost(cost, spec, args)
+	return x.actualCost(cost, spec, args) + repeated
 }
 
 // tryCall is call during an attempt that may miss; see store.Loads. It stops the script instead of unwinding the interpreter.

@@ -2,6 +2,7 @@ package scripts_test
 
 import (
 	"bytes"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -180,9 +181,9 @@ func TestCopiesForARollbackCountTowardTheLimitExceptInOldLogEntries(t *testing.T
 func TestScriptsOfATransactionShareTheirCopiesAndFailTogether(t *testing.T) {
 	ctx := &command.Context{Store: store.New(1), Partitions: 1, Format: 8}
 	var tx command.Transaction
-	for i := range 12 {
-		key := string(rune('a' + i))
-		ctx.Store.Set([]byte(key), make([]byte, 1<<20), 0)
+	for i := range 200 {
+		key := strconv.Itoa(i)
+		ctx.Store.Set([]byte(key), make([]byte, 60_000), 0)
 		script := limited(8, "EVAL", "return redis.call('APPEND', KEYS[1], 'x')", "1", key)
 		tx.Add(script.Spec, script.Args, 2)
 	}
@@ -191,5 +192,5 @@ func TestScriptsOfATransactionShareTheirCopiesAndFailTogether(t *testing.T) {
 	r := command.Reply{Proto: 2}
 	require.NoError(t, catalog.Commands.Apply(ctx, args, &r))
 	require.Equal(t, "-OOM\r\n", string(r.Buf))
-	require.Equal(t, 1<<20, ctx.Store.ValueLen([]byte("a")))
+	require.Equal(t, 60_000, ctx.Store.ValueLen([]byte("0")))
 }

@@ -47,7 +47,7 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	x.readOnly = x.readOnly || string(args[0]) == readName
 	env := lua.Env{
-		Name: p.function, Keys: make([][]byte, len(keys)), Args: rest, Seed: seed(c, args), Steps: c.WorkLimit.ScriptSteps(),
+		Name: p.function, Keys: make([][]byte, len(keys)), Args: rest, Seed: seed(c, args), Steps: c.WorkLimit.BeginScript(),
 		Call: x.call, Allowed: x.allows,
 	}
 	if c.Store.Tiering.Loads() != nil {

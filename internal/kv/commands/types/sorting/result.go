@@ -141,13 +141,17 @@ func cost(st *store.Store, args [][]byte) command.Cost {
 	case n > maxSorted: // the command has a better error
 		return command.Cost{}
 	}
+	const sortVisits = 10
 	const lookupVisits, valueBytes = 2, 64 // a value is kept until it is stored, or is in a reply that is not measured first
 	c := command.CostOfVisits(values*lookupVisits, args[1:2], func([]byte) int64 { return n })
+	c.Visits += sorted * sortVisits
 	c.Memory = sorted*(sliceBytes+entryBytes) + int64(to-from)*sliceBytes + values*valueBytes
 	return c
 }
 
 // readCost is the Spec.Cost of SORT_RO, which reserves the memory for sorting itself.
 func readCost(st *store.Store, args [][]byte) command.Cost {
-	return command.Cost{Refusal: cost(st, args).Refusal}
+	c := cost(st, args)
+	c.Memory = 0
+	return c
 }

@@ -154,6 +154,7 @@ func bitCount(c *command.Context, args [][]byte, r *command.Reply) {
 	if span = span.clip(s.Len(), byBit); span.takesLong(c) {
 		return
 	}
+	c.CountScan(max(span.last-span.first, 0) >> 3)
 	r.Int(countBits(span.window(&s)))
 }
 
@@ -221,11 +222,14 @@ func bitPos(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	window, within := span.window(&s)
 	at := findBit(window, bit == 1, within)
+	end := span.last
 	if at >= 0 {
 		at += span.first - within.first
+		end = at
 	} else if bit == 0 && len(args) < 5 && span.last >= span.first {
 		at = int64(s.Len()) << 3 // the first implicit zero past the end
 	}
+	c.CountScan(max(end-span.first, 0) >> 3)
 	r.Int(at)
 }
 

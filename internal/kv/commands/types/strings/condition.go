@@ -7,6 +7,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -36,7 +37,7 @@ func conditionOf(option []byte) condition {
 }
 
 // holds compares a string, which may be missing, with the condition's operand. On failure it writes an error reply.
-func (c condition) holds(it store.Item, operand []byte, r *command.Reply) (holds, ok bool) {
+func (c condition) holds(ctx *command.Context, it store.Item, operand []byte, r *command.Reply) (holds, ok bool) {
 	equal := false
 	switch {
 	case !it.Exists():
@@ -46,12 +47,18 @@ func (c condition) holds(it store.Item, operand []byte, r *command.Reply) (holds
 		r.Error("ERR must be exactly 16 hexadecimal characters")
 		return false, false
 	default:
+		if ctx.Allows(formats.BoundedWork) {
+			ctx.SearchSteps += int64(len(it.Value)) / hashedBytesPerStep
+		}
 		equal = bytes.EqualFold(digestOf(it.Value), operand)
 	}
 	return equal == (c == ifEqual || c == ifDigestEqual), true
 }
 
 const digestLength = 16
+
+// hashedBytesPerStep converts the work of a digest to command.Context.SearchSteps.
+const hashedBytesPerStep = 8
 
 // digestOf returns the 64-bit XXH3 hash of a value in hexadecimal.
 func digestOf(value []byte) []byte {
@@ -63,6 +70,7 @@ func digest(c *command.Context, args [][]byte, r *command.Reply) {
 	switch it, ok := c.String(args[1], r); {
 	case !ok || c.ShouldOffload(len(it.Value)>>10):
 	case it.Exists():
+		c.CountScan(int64(len(it.Value)))
 		r.Bulk(digestOf(it.Value))
 	default:
 		r.Null()
@@ -90,7 +98,7 @@ func delEx(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	default:
 		var ok bool
-		if deletes, ok = conditionOf(args[2]).holds(it, args[3], r); !ok {
+		if deletes, ok = conditionOf(args[2]).holds(c, it, args[3], r); !ok {
 			return
 		}
 	}

@@ -57,6 +57,8 @@ func lcs(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
 		return
 	}
+	const cellsPerStep = 32
+	c.CountWork(int64(len(a) * len(b) / cellsPerStep))
 	t := newLCSTable(a, b)
 	switch {
 	case o.length:

@@ -111,7 +111,7 @@ func set(c *command.Context, args [][]byte, r *command.Reply) {
 	found := old.Exists()
 	holds := (!o.nx || !found) && (!o.xx || found)
 	if holds && o.condition != 0 {
-		if holds, ok = o.condition.holds(old, o.operand, r); !ok {
+		if holds, ok = o.condition.holds(c, old, o.operand, r); !ok {
 			return
 		}
 	}
