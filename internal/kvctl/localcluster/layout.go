@@ -1,9 +1,11 @@
 package localcluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"regexp"
 	"runtime"
 	"strconv"
@@ -62,16 +64,31 @@ func firstPort(base, slot int) int { return base + portsPerNode*slot }
 // process starts.
 func checkPorts(first int, name string) error {
 	for p := first; p < first+portsUsed; p++ {
-		listener, err := tcp.Listen(net.JoinHostPort(host, strconv.Itoa(p)))
+		err := tryBind(p)
 		if errors.Is(err, syscall.EADDRINUSE) {
 			return fmt.Errorf("port %d of node %s is in use by %s", p, name, likelyPortOwner(p, runtime.GOOS))
 		}
 		if err != nil {
 			return fmt.Errorf("port %d of node %s cannot be used: %w", p, name, err)
 		}
-		listener.Close()
 	}
 	return nil
+}
+
+// tryBind returns the error that listening on a port would have. It does not listen, because a client that is waiting for the node would
+// connect, send a command and lose its connection, without knowing whether the command has run.
+func tryBind(port int) (err error) {
+	done := errors.New("the port has been tried")
+	config := net.ListenConfig{Control: func(_, _ string, socket syscall.RawConn) error {
+		return errors.Join(done, socket.Control(func(fd uintptr) {
+			err = syscall.Bind(int(fd), &syscall.SockaddrInet4{Port: port, Addr: netip.MustParseAddr(host).As4()})
+		}))
+	}}
+	_, listenErr := config.Listen(context.Background(), "tcp4", net.JoinHostPort(host, strconv.Itoa(port)))
+	if !errors.Is(listenErr, done) {
+		return listenErr
+	}
+	return err
 }
 
 // likelyPortOwner describes the program that is probably using a port.

@@ -1,7 +1,11 @@
 package localcluster
 
 import (
+	"context"
+	"net"
 	"os"
+	"strconv"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -27,4 +31,32 @@ func TestFreePortGivesNoPortTwice(t *testing.T) {
 	require.GreaterOrEqual(t, many, one+blockPorts)
 	require.GreaterOrEqual(t, next, many+2*blockPorts)
 	require.NoError(t, checkPorts(one, "n1"), "the reserved ports are usable")
+}
+
+func TestCheckingPortsAcceptsNoClient(t *testing.T) {
+	port, err := FreePort(1)
+	require.NoError(t, err)
+	address := net.JoinHostPort(host, strconv.Itoa(port))
+	dialing, stop := context.WithCancel(t.Context())
+	var client sync.WaitGroup
+	client.Go(func() {
+		for dialing.Err() == nil {
+			conn, err := net.Dial("tcp", address)
+			if err == nil {
+				t.Error("a client has connected")
+				conn.Close()
+				return
+			}
+		}
+	})
+	for range 1000 {
+		require.NoError(t, checkPorts(port, "n1"))
+	}
+	stop()
+	client.Wait()
+
+	listener, err := net.Listen("tcp", address)
+	require.NoError(t, err)
+	defer listener.Close()
+	require.ErrorContains(t, checkPorts(port, "n1"), "is in use")
 }
