@@ -135,7 +135,7 @@ var Situations = Table{
 		Advice: "before you scale out, " + coordinator.TrafficRemedy + "; preview the change with `PROGRAM plan --nodes COUNT`"},
 	{Reason: KeyGroupProposed, Meaning: "A key group would keep commands in one partition", Advice: "`PROGRAM setkeygroups RULES`"},
 
-	{Reason: ClocksDiffer, Meaning: "A node's clock disagrees with that of `doctor`",
+	{Reason: ClocksDiffer, Meaning: "A node's clock disagrees with this machine's",
 		Advice: "check the time synchronization (NTP) of both machines; if the node's clock was ahead, then run: `PROGRAM resettime`"},
 	{Reason: ClockCorrected, Meaning: "A node's clock has just been corrected",
 		Advice: "wait a minute until the node accepts its corrected clock; if that was ahead, then run: `PROGRAM resettime`"},

@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/test/width"
 )
 
-// widthRun compares the CPU time of one node with that of one redis-server; see make bench-width.
+// widthRun compares one node with one redis-server by their CPU time; see make bench-width.
 type widthRun struct {
 	*run
 	node     *ringkvServer
@@ -219,7 +219,7 @@ func (l *cpuLoad) measure(duration time.Duration) (float64, error) {
 
 func microseconds(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 
-// serverCPU returns the CPU time of a server with one process, including that of its children that have ended.
+// serverCPU returns the CPU time of a server with one process, and of its children that have ended.
 func serverCPU(s server) (time.Duration, error) {
 	pids, err := s.pids()
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // widthRow is the CPU time of one case, in microseconds.
 type widthRow struct {
 	Suite, Case, Size, Mode string
-	// Baseline is 0 if there is none.
+	// Baseline is 0 if Redis lacks the command.
 	Ours, Baseline float64
 }
 

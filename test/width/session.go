@@ -28,7 +28,7 @@ type Client struct {
 	reply     respclient.Reply
 }
 
-// Open deletes all keys of the server at an address, and writes those of the input.
+// Open deletes all keys of the server at an address, and writes the input's keys.
 func (in *Input) Open(ctx context.Context, address string) (*Session, error) {
 	s := new(Session)
 	for number := range Clients {

@@ -50,7 +50,7 @@ func Examine(o *target.Observation, program string) []health.Finding {
 	return findings
 }
 
-// problem adds a problem that no condition reports. row selects its advice, and is empty if there is none.
+// problem adds a problem that no condition reports. row selects its advice, and may be empty.
 func (ch *checker) problem(row, format string, args ...any) {
 	ch.add(health.Problemf("", format, args...).In(row))
 }

@@ -88,7 +88,7 @@ func (c *Context) storedElements(spec *Spec, args [][]byte) int64 {
 	return int64(collection.Trees[0].Count) + int64(collection.Packed.Len())
 }
 
-// repeatedWork adds up the work of costly commands. That of the largest is free freePasses times, so that a few commands are accepted in a
+// repeatedWork adds up the work of costly commands. freePasses times the largest is free, so that a few commands are accepted in a
 // script or a transaction whenever they are outside.
 type repeatedWork struct{ total, largest, charged int64 }
 
