@@ -88,7 +88,7 @@ var Situations = Table{
 	{Reason: DrainBlocked, Meaning: "A drain cannot finish, because the machine has several local volumes",
 		Advice: "`PROGRAM emptymachine MACHINE`"},
 	{Reason: NodeNotReady, Meaning: "A node runs, but is not ready",
-		Advice: "if this persists, check the partitions listed below and the node's log"},
+		Advice: "if this persists, check the other findings and the node's log"},
 	{Reason: NodeRestarts, Meaning: "A node has restarted three times or more", Advice: "check its log for the cause"},
 	{Reason: NodeAbandoned, Meaning: "A node needs an empty volume after a recovery",
 		Advice: "`PROGRAM replacevolume NODE`", Local: emptyDirectory},

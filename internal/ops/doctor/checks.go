@@ -132,6 +132,11 @@ func (ch *checker) checkLeaders() {
 	var lost, leaderless []string
 	down := map[string]bool{}
 	for _, p := range ch.partitions {
+		for _, n := range ch.o.Nodes {
+			if len(p.Replicas) == 0 && !n.Up() { // no node that knows its replicas has responded
+				down[n.Name] = true
+			}
+		}
 		switch {
 		case p.Leader != nil:
 		case p.HasQuorum():

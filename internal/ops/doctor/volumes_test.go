@@ -52,6 +52,14 @@ func TestNoAdviceWaitsForNodesWhoseDataIsLost(t *testing.T) {
 	require.NotRegexp(t, "wait until|bring back", report)
 }
 
+func TestAdviceNamesTheNodesIfNoneResponds(t *testing.T) {
+	o := targettest.Observe(3, 4, 3)
+	for _, n := range o.Nodes {
+		targettest.SetDown(o, n.Name)
+	}
+	require.Contains(t, report(Examine(o, "kvctl ")), "bring back n1, n2, n3, or enough")
+}
+
 func TestAdviceForACopyNamesTheProgramInUse(t *testing.T) {
 	o := targettest.Observe(3, 4, 3)
 	o.Nodes[0].Status.Origin = &cluster.OriginStatus{Hold: &cluster.BackupProblem{Reason: cluster.BackupCopy, Message: "run 'kvctl takeover'"}}

@@ -142,6 +142,13 @@ func TestScriptsCountCostlyCommandsExceptInOldLogEntries(t *testing.T) {
 	require.Greater(t, callsWithin(t, c, formats.BoundedWork-1, "LCS a a LEN"), 100)
 }
 
+func TestScriptsPayOnlyForThePartOfAKeyThatACommandVisits(t *testing.T) {
+	c := contextWithMembers(t)
+	for _, line := range []string{"SINTERCARD 2 s s LIMIT 1", "ZINTERCARD 2 z z LIMIT 1", "BITCOUNT b 0 10", "GEORADIUS_RO z 0 0 1 km"} {
+		require.Greater(t, callsWithin(t, c, formats.BoundedWork, line), 100, line)
+	}
+}
+
 func TestTransactionsThatRepeatCostlyCommandsFailAsAWhole(t *testing.T) {
 	c := catalogtest.NewContext()
 	runLine(t, c, "SETRANGE b 4000000 x")
@@ -156,8 +163,8 @@ func TestTransactionsThatRepeatCostlyCommandsFailAsAWhole(t *testing.T) {
 		call.Run(c)
 		return string(call.Out.Buf)
 	}
-	require.Equal(t, "-"+command.ErrTransactionTooLong+"\r\n", run("BITOP NOT d b", 200))
+	require.Equal(t, "-"+command.ErrTransactionTooLong+"\r\n", run("BITOP OR d b b b b", 400))
 	require.Equal(t, ":0\r\n", runLine(t, c, "EXISTS n"))
-	require.NotContains(t, run("BITOP NOT d b", 10), "-")
+	require.NotContains(t, run("BITOP OR d b b b b", 10), "-")
 	require.NotContains(t, run("BITCOUNT b 0 1000", 2000), "-", "only the range counts")
 }

@@ -17,7 +17,7 @@ var costlyCommands = append([]string{
 	"zinter", "zintercard", "zinterstore", "zunion", "zunionstore", "zdiff", "zdiffstore", "zrangestore", "sort", "sort_ro",
 	"geosearch", "geosearchstore", "georadius", "georadius_ro", "georadiusbymember", "georadiusbymember_ro",
 	"lrem", "lpos", "linsert", "lcs", "bitcount", "bitpos", "bitop", "digest", "pfcount", "pfmerge",
-	"keys", "scan", "hscan", "sscan", "zscan",
+	"xautoclaim", "xpending", "keys", "scan", "hscan", "sscan", "zscan",
 }, copyingCommands...)
 
 // copyingCommands copy a string whatever they change.
@@ -36,13 +36,15 @@ func (c *Context) CountWork(steps int64) { c.work += steps }
 // CountScan is CountWork for reading that many bytes of a string.
 func (c *Context) CountScan(bytes int64) { c.work += bytes / scannedBytesPerStep }
 
-// IsCountingWork reports whether CountWork has an effect. It is for counts that take work themselves.
-func (c *Context) IsCountingWork() bool { return c.InScript || c.WorkLimit.isSet }
+// CountsItsWork reports whether MeasureWork knows all that a command does to its keys.
+func (c *Context) CountsItsWork(spec *Spec) bool {
+	return spec.isCostly && c.Allows(formats.BoundedWork)
+}
 
 // MeasureWork calls run, which executes a command of a script or a transaction. It returns the steps by which the command takes them
-// closer to their limit, apart from those that the caller has counted already.
-func (c *Context) MeasureWork(spec *Spec, args [][]byte, counted int64, run func()) (steps int64) {
-	if !spec.isCostly || !c.Allows(formats.BoundedWork) {
+// closer to their limit.
+func (c *Context) MeasureWork(spec *Spec, args [][]byte, run func()) (steps int64) {
+	if !c.CountsItsWork(spec) {
 		run()
 		return 0
 	}
@@ -50,9 +52,9 @@ func (c *Context) MeasureWork(spec *Spec, args [][]byte, counted int64, run func
 	copying, before := c.copyingWork(spec, args), c.Store.Revision()
 	run()
 	if c.Store.Revision() != before {
-		c.work += copying + stepsPerStoredElement*c.storedElements(spec, args)
+		c.work += copying + c.storingWork(spec, args)
 	}
-	return c.WorkLimit.repeats.add(max(c.work-counted, 0))
+	return c.WorkLimit.repeats.add(c.work)
 }
 
 // copyingWork returns the steps of a command that copies the value of its first key, if it changes anything.
@@ -70,8 +72,8 @@ func (c *Context) copyingWork(spec *Spec, args [][]byte) int64 {
 	return 0
 }
 
-// storedElements returns the size of the collection that a command has built at its destination.
-func (c *Context) storedElements(spec *Spec, args [][]byte) int64 {
+// storingWork returns the steps for the collection that a command has built at its destination.
+func (c *Context) storingWork(spec *Spec, args [][]byte) int64 {
 	i := slices.IndexFunc(spec.KeySpecs, func(k KeySpec) bool { return k.Flags&KeyOW != 0 })
 	if i < 0 || slices.Contains(copyingCommands, spec.Name) {
 		return 0
@@ -85,7 +87,8 @@ func (c *Context) storedElements(spec *Spec, args [][]byte) int64 {
 		return 0
 	}
 	collection := it.Collection()
-	return int64(collection.Trees[0].Count) + int64(collection.Packed.Len())
+	elements := int64(collection.Trees[0].Count) + int64(collection.Packed.Len())
+	return max(elements*stepsPerStoredElement, c.Store.LogicalSizeOf(args[first], it)/copiedBytesPerStep)
 }
 
 // repeatedWork adds up the work of costly commands. freePasses times the largest is free, so that a few commands are accepted in a

@@ -85,7 +85,7 @@ func (c *Context) ExecuteCounted(spec *Spec, args [][]byte, r *Reply) bool {
 // countWork executes a command that countsWork. A script counts its own steps.
 func (c *Context) countWork(spec *Spec, args [][]byte, r *Reply) {
 	c.DocumentWork = nil
-	c.CountSteps(c.MeasureWork(spec, args, 0, func() { c.ExecuteWithin(spec, args, r) }))
+	c.CountSteps(c.MeasureWork(spec, args, func() { c.ExecuteWithin(spec, args, r) }))
 	if spec.Group == "json" {
 		c.CountSteps(c.DocumentWork.Done() / documentWorkPerStep)
 	}

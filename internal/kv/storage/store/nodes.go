@@ -17,6 +17,7 @@ type nodeTable struct {
 	used      int64          // total length of the nodes
 	allocated int64          // total capacity of the nodes
 	cold      int64          // total length of the leaves that are in files
+	created   int            // nodes that were allocated since the last Store.reclaimSome
 	sincePass int64          // capacity of the nodes that were allocated since the last pass of a Swap
 }
 
@@ -109,9 +110,27 @@ func (t *treeNodes) New(body []byte, isInner bool) uint32 {
 	if isInner {
 		class = innerClass
 	}
-	id := t.nodes.allocID(class, t.index.epoch)
+	id, ok := t.reuseFreedID(class)
+	if !ok {
+		id = t.nodes.allocID(class, t.index.epoch)
+	}
+	t.nodes.created++
 	t.Put(id, body)
 	return id
+}
+
+// reuseFreedID takes the last ID that was freed since Begin. The undo log has saved that node already.
+func (t *treeNodes) reuseFreedID(class int) (id uint32, ok bool) {
+	if t.undo == nil || len(t.undo.freed) == 0 || t.partial != nil {
+		return 0, false
+	}
+	last := len(t.undo.freed) - 1
+	id = t.undo.freed[last]
+	if t.nodes.pages[id/pageNodes].class != class {
+		return 0, false
+	}
+	t.undo.freed = t.undo.freed[:last]
+	return id, true
 }
 
 // allocID returns the ID for a new node.
@@ -175,8 +194,31 @@ func (s *Store) Reclaim(limit int) (more bool) {
 	if s.attempt != nil {
 		return false // a rollback may need them
 	}
+	s.reclaimAbove(0, limit)
+	if len(s.garbageTrees) == 0 {
+		s.garbageTrees = nil
+	}
+	return len(s.garbageTrees) > 0
+}
+
+// reclaimSome follows a write. It frees more nodes than that has allocated, or a transaction that replaces a collection again and again
+// would hold every version of it.
+func (s *Store) reclaimSome() {
+	created := s.nodes.created
+	s.nodes.created = 0
+	switch {
+	case len(s.garbageTrees) == 0:
+	case s.undo == nil:
+		s.Reclaim(reclaimStep + 2*created)
+	case created > 0 && s.partial == nil:
+		s.reclaimAbove(s.undo.lastingGarbage(), 2*created)
+	}
+}
+
+// reclaimAbove frees up to limit nodes, but leaves the first kept garbage trees.
+func (s *Store) reclaimAbove(kept, limit int) {
 	table := (*treeNodes)(&s.table)
-	for ; limit > 0 && len(s.garbageTrees) > 0; limit-- {
+	for ; limit > 0 && len(s.garbageTrees) > kept; limit-- {
 		d := s.garbageTrees[len(s.garbageTrees)-1]
 		s.garbageTrees = s.garbageTrees[:len(s.garbageTrees)-1]
 		if d.height > 0 {
@@ -187,8 +229,4 @@ func (s *Store) Reclaim(limit int) (more bool) {
 		s.releaseForeignBytes(len(table.Node(d.node)))
 		table.Free(d.node)
 	}
-	if len(s.garbageTrees) == 0 {
-		s.garbageTrees = nil
-	}
-	return len(s.garbageTrees) > 0
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"math"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
@@ -18,7 +19,7 @@ type undoLog struct {
 	headerSaved           bool            // for the change in progress
 	nodes                 []priorNode
 	seen                  map[uint32]struct{} // IDs of the saved nodes
-	freed                 []uint32            // nodes freed since Begin; their IDs are not reused before Commit
+	freed                 []uint32            // nodes freed since Begin; only this log may reuse their IDs before Commit
 	garbageTrees          int                 // length of Store.garbageTrees at Begin
 	cleared               *table              // what Clear has replaced, if it was called
 	metadata              []priorMetadata     // only of Indexes, which a flush changes together with the keys
@@ -110,7 +111,7 @@ func (l *undoLog) absorbKey(k priorKey) {
 func (s *Store) Rollback() {
 	b := s.undo
 	if s.undo = nil; b.outer != nil {
-		s.undo = new(undoLog) // keeps the trees that the outer log may restore from being reclaimed
+		s.undo = &undoLog{garbageTrees: math.MaxInt} // keeps the trees that the outer log may restore from being reclaimed
 	}
 	b.saveTombstones(&s.tombstones)
 	if c := b.cleared; c != nil {
@@ -144,6 +145,14 @@ func (s *Store) Rollback() {
 	s.tombstones, s.undo = *b.tombstones, b.outer
 	s.revision, s.expiredKeys = b.revision, b.expiredKeys
 	s.Feed.truncate(b.revision, b.events)
+}
+
+// lastingGarbage returns how many of the store's garbage trees must stay as they are. A rollback restores the nodes of the others.
+func (l *undoLog) lastingGarbage() int {
+	if l.cleared != nil {
+		return 0
+	}
+	return l.garbageTrees
 }
 
 // saveKey saves a key that is about to change. old is its record, or nil if it does not exist.

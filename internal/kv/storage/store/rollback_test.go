@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -68,4 +69,55 @@ func TestRollbackKeepsNoCopyOfWhatItHasRestored(t *testing.T) {
 	for _, k := range log.keys {
 		require.Empty(t, k.record)
 	}
+}
+
+func TestReplacedCollectionsAreFreedBeforeTheTransactionEnds(t *testing.T) {
+	for depth := range 3 {
+		for _, end := range []func(*Store){(*Store).Commit, (*Store).Rollback} {
+			s, from, to := New(1), []byte("from"), []byte("to")
+			addMembers(s, []byte("deleted"), 0, 20_000)
+			addMembers(s, from, 0, 20_000)
+			addMembers(s, to, 5, 20_000)
+			s.Delete([]byte("deleted"))
+			before, places := s.MemoryBytes(), s.nodes.places()
+			for range depth {
+				s.Begin()
+			}
+			for range 50 {
+				s.Copy(from, to)
+			}
+			require.Less(t, s.MemoryBytes(), 2*before)
+			require.Less(t, s.nodes.places(), 3*places)
+			for range depth {
+				end(s)
+			}
+			addMembers(s, []byte("later"), 7, 50_000) // would overwrite a node that is wrongly free
+			require.Equal(t, s.Hash(), mustRestore(t, snapshotBytes(t, s)).Hash())
+			s.Delete([]byte("later"))
+			s.Delete(from)
+			s.Delete(to)
+			s.Reclaim(math.MaxInt)
+			require.Zero(t, s.nodes.used)
+		}
+	}
+}
+
+func TestRenamingAColdValueLeavesItCold(t *testing.T) {
+	warm, cold := spilledPair(t)
+	before := cold.Hash()
+	rename := func(s *Store) {
+		s.Rename([]byte("key299"), []byte("new"))
+		s.Rename([]byte("packed"), []byte("list"))
+	}
+	cold.Begin()
+	rename(cold)
+	cold.Rollback()
+	require.Equal(t, before, cold.Hash())
+	rename(warm)
+	rename(cold)
+	it, _ := cold.Head([]byte("new"))
+	require.True(t, it.IsCold())
+	_, files := writeLocal(t, cold) // drops the files without stubs
+	defer files.Close()
+	require.Equal(t, warm.Hash(), cold.Hash())
 }

@@ -167,9 +167,7 @@ func (s *Store) amortizeCleanup(written int) {
 	}
 	s.enforceCopyLimit()
 	s.compactSome(written)
-	if len(s.garbageTrees) > 0 && s.undo == nil {
-		s.Reclaim(reclaimStep)
-	}
+	s.reclaimSome()
 }
 
 // Clear removes all keys, but keeps the idempotency records, users and metadata. The caller must hold the write lock.
@@ -317,6 +315,9 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 				s.index.writable(n).slots[i] = makeEntry(tagOf(hash), l, due != 0)
 			}
 			s.lowerExpiryBounds(&s.index.segments[n], due)
+			if trees {
+				s.reclaimSome()
+			}
 			return old
 		}
 	}

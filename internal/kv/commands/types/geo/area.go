@@ -145,6 +145,8 @@ func (a *area) find(c *command.Context, set *keyspace.SortedSet, limit int) (fou
 			break
 		}
 	}
+	const stepsPerTest, stepsPerMatch = 3, 8 // a match is sorted
+	c.CountWork(int64(scanned*stepsPerTest + len(found)*stepsPerMatch))
 	return found
 }
 

@@ -207,9 +207,6 @@ func (s *search) run(c *command.Context, set *keyspace.SortedSet, r *command.Rep
 			s.cost.Memory = s.memory(set)
 			return
 		}
-		if c.IsCountingWork() {
-			c.CountWork(s.examined(set) * stepsPerCandidate)
-		}
 		var ok bool
 		found, ok = s.matches(c, set, r)
 		defer r.ReleaseWork()
@@ -227,9 +224,6 @@ func (s *search) run(c *command.Context, set *keyspace.SortedSet, r *command.Rep
 	}
 	s.reply(found, r)
 }
-
-// stepsPerCandidate is the work of testing a member and sorting it; see command.Context.CountWork.
-const stepsPerCandidate = 8
 
 // fewMembers is the number of matches up to which their memory is not counted.
 const fewMembers = 10_000
@@ -258,15 +252,10 @@ func (s *search) memory(set *keyspace.SortedSet) int64 {
 	if set.Len() < fewMembers {
 		return 0
 	}
-	return s.examined(set) * matchBytes
-}
-
-// examined estimates how many members the search looks at.
-func (s *search) examined(set *keyspace.SortedSet) int64 {
 	if s.any {
-		return min(s.candidates(set), s.limit)
+		return min(s.candidates(set), s.limit) * matchBytes
 	}
-	return s.candidates(set)
+	return s.candidates(set) * matchBytes
 }
 
 // costOf returns the Spec.Cost of a write, which it runs only until the area is known.

@@ -114,7 +114,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 	}
 	from := len(r.Buf)
 	x.c.SearchSteps = 0
-	repeated := x.c.MeasureWork(spec, args, cost.steps, func() { x.execute(spec, args, r) })
+	repeated := x.c.MeasureWork(spec, args, func() { x.execute(spec, args, r) })
 	if x.permissions != nil && x.listsKeys(spec) && spec.Name != "dbsize" {
 		x.permissions.filter(x.database, spec, r, from)
 	}

@@ -64,6 +64,9 @@ func (x *execution) estimate(spec *command.Spec, args [][]byte) (e estimate) {
 	if x.c.Allows(formats.ProportionalSteps) {
 		e.reach = reaches[spec.Name]
 	}
+	if e.reach == everyElement && spec.HasKeys() && x.c.CountsItsWork(spec) {
+		e.reach = namedElements
+	}
 	if e.reach != namedElements {
 		e.steps = x.stepsForAllElements(spec, args)
 	}

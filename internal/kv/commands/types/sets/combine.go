@@ -68,10 +68,11 @@ func interCount(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	found := int64(0)
-	intersection(sets, func([]byte) bool {
+	visited := intersect(sets, func([]byte) bool {
 		found++
 		return found != limit
 	})
+	c.CountWork(visited * n * lookupVisits)
 	r.Int(found)
 }
 
@@ -143,11 +144,16 @@ func storeCombined(c *command.Context, args [][]byte, combine combination, r *co
 }
 
 // intersection iterates over the smallest set and looks up each member in the others.
-func intersection(sets []keyspace.Set, f func(member []byte) bool) {
+func intersection(sets []keyspace.Set, f func(member []byte) bool) { intersect(sets, f) }
+
+// intersect is intersection, and returns how many members it has tested.
+func intersect(sets []keyspace.Set, f func(member []byte) bool) (visited int64) {
 	slices.SortStableFunc(sets, func(a, b keyspace.Set) int { return cmp.Compare(a.Len(), b.Len()) })
 	sets[0].Each(0, func(member []byte) bool {
+		visited++
 		return !isInAll(sets[1:], member) || f(member)
 	})
+	return visited
 }
 
 func isInAll(sets []keyspace.Set, member []byte) bool {

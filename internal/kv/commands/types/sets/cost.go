@@ -55,5 +55,7 @@ func interCountCost(st *store.Store, args [][]byte) command.Cost {
 	if !ok || n < 1 || n > int64(len(args)-2) {
 		return command.Cost{}
 	}
-	return visits(interVisits).cost(st, args[2:2+n])
+	cost := visits(interVisits).cost(st, args[2:2+n])
+	cost.Visits = 0 // it may stop early, so it counts them itself
+	return cost
 }

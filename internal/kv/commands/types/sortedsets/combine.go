@@ -72,10 +72,11 @@ func interCount(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	n := int64(0)
-	b.eachInIntersection(func([]byte, float64) bool {
+	visited := b.eachInIntersection(func([]byte, float64) bool {
 		n++
 		return n != b.limit
 	})
+	c.CountWork(visited * int64(len(b.sources)) * lookupVisits)
 	r.Int(n)
 }
 

@@ -50,3 +50,9 @@ func costOf(f work, numKeys int) func(*store.Store, [][]byte) command.Cost {
 		return cost
 	}
 }
+
+func interCountCost(st *store.Store, args [][]byte) command.Cost {
+	cost := costOf(countWork, 1)(st, args)
+	cost.Visits = 0 // it may stop early, so it counts them itself
+	return cost
+}

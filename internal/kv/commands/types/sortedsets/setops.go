@@ -54,10 +54,11 @@ func intersection(b *combination) (out []scoredMember) {
 }
 
 // eachInIntersection calls f for each member common to all sources, until f returns false.
-func (cb *combination) eachInIntersection(f func(member []byte, score float64) bool) {
+func (cb *combination) eachInIntersection(f func(member []byte, score float64) bool) (visited int64) {
 	cb.sortSourcesBySize()
 	others := cb.sources[1:]
 	cb.sources[0].each(func(member []byte, score float64) bool {
+		visited++
 		for i := range others {
 			another, exists := others[i].score(member)
 			if !exists {
@@ -67,6 +68,7 @@ func (cb *combination) eachInIntersection(f func(member []byte, score float64) b
 		}
 		return f(member, score)
 	})
+	return visited
 }
 
 // difference returns the members of the first source that are in no other source.

@@ -54,7 +54,7 @@ var combiningCommands = []*command.Spec{
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      interCount,
-		Cost:     costOf(countWork, 1),
+		Cost:     interCountCost,
 		Docs: command.Docs{
 			Syntax: "numkeys key [key ...] [LIMIT limit]",
 			Since:  "7.0.0", Complexity: "O(N*K) for K keys and N members in the smallest",

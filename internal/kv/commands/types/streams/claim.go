@@ -190,6 +190,8 @@ func xAutoClaim(c *command.Context, args [][]byte, r *command.Reply) {
 		}
 		return true
 	})
+	const stepsPerEntry = 12
+	c.CountWork(scanned * stepsPerEntry)
 	for _, id := range deleted {
 		s.Acknowledge(&g, id)
 	}

@@ -64,6 +64,7 @@ func xPending(c *command.Context, args [][]byte, r *command.Reply) {
 			if p.ID.Compare(last) > 0 {
 				return false
 			}
+			c.CountWork(1)
 			if since := c.Now - p.Delivered; idle == 0 || since >= idle || p.IsReleased() {
 				if since = max(since, 0); p.IsReleased() {
 					since = -1

@@ -397,6 +397,8 @@ func bitOpCost(st *store.Store, args [][]byte) command.Cost {
 		sum = max(sum, longest*int64(len(args)-3)/8)
 	}
 	cost := command.CostOfVisits(sum, args[3:], size)
+	const visitsPerStep = 8 // in the limit of a script, where bitmaps are usually in the CPU's cache
+	cost.Visits /= visitsPerStep
 	cost.Memory = longest * bytesPerVisit // the result is built before it is stored, and may replace one as long
 	return cost
 }
