@@ -17,6 +17,7 @@ func Scenarios() []Scenario {
 		{"string", lines("SETRANGE k 67108800 x", "SETRANGE a 11000 x", "SETRANGE b 5000000 x"), nearlyFull, stringCases},
 		{"keys", batches("MSET", "key:# 1", elements, batch), nearlyFull, keyCases},
 		{"values", batches("", "SETRANGE k# 30000 x", 5000, 1), nearlyFull, valueCases},
+		{"lists", batches("", "EVAL "+pushElements+" 1 k#", 500, 1), nearlyFull, manyListCases},
 		{"list", batches("RPUSH k", "#", elements, batch), nearlyFull, listCases},
 		{"hash", batches("HSET k", "f# #", elements, batch), nearlyFull, hashCases},
 		{"set", batches("SADD k", "m#", elements, batch), nearlyFull, setCases},
@@ -76,6 +77,14 @@ var valueCases = []Case{
 	script("for i=0,4999 do redis.call('expire','k'..i,100000) end"),
 	script("for i=0,4999 do redis.call('del','k'..i) end while true do end"),
 	script("for i=0,4999 do redis.call('set','k'..i,1) end while true do end"),
+}
+
+const pushElements = "for·i=1,1000·do·redis.call('rpush',KEYS[1],'x',string.rep('a',280))·end"
+
+var manyListCases = []Case{
+	Case("MULTI ; " + strings.Repeat("COPY k0 d REPLACE ; ", 500) + "EXEC"),
+	script("for i=0,499 do redis.call('lrem','k'..i,0,'x') end"),
+	Case("MULTI ; " + strings.Join(appendRepeated(nil, []string{"LREM k# 0 x ;"}, 0, 500), " ") + " EXEC"),
 }
 
 var listCases = []Case{

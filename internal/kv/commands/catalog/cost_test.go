@@ -168,3 +168,42 @@ func TestTransactionsThatRepeatCostlyCommandsFailAsAWhole(t *testing.T) {
 	require.NotContains(t, run("BITOP OR d b b b b", 10), "-")
 	require.NotContains(t, run("BITCOUNT b 0 1000", 2000), "-", "only the range counts")
 }
+
+// contextWithLists returns a context with 40 lists of about 300 KB, in which every third element is x.
+func contextWithLists(t *testing.T) *command.Context {
+	c := catalogtest.NewContext()
+	for i := range 40 {
+		runLine(t, c, fmt.Sprint("RPUSH k", i, strings.Repeat(" x "+strings.Repeat("a", 150)+" "+strings.Repeat("b", 150), 1000)))
+	}
+	return c
+}
+
+func TestTransactionsThatMayBeUndoneCountTheLeavesThatTheyChange(t *testing.T) {
+	c := contextWithLists(t)
+	memory := func(count int) int64 {
+		var transaction command.Transaction
+		for i := range 40 {
+			call := catalogtest.Call(t, fmt.Sprint("LREM k", i, " ", count, " x"))
+			transaction.Add(call.Spec, call.Args, 2)
+		}
+		spec, args := transaction.Command(nil)
+		return command.NewCall(spec, args, 2).Cost(c.Store, false).Memory
+	}
+	require.InEpsilon(t, 12e6, memory(0), 0.2)
+	require.Less(t, memory(-1), int64(100_000))
+}
+
+func TestScriptsCountTheLeavesFromWhichTheyRemoveElements(t *testing.T) {
+	c := contextWithLists(t)
+	run := func(element string) string {
+		args := [][]byte{[]byte("EVAL"), []byte("for i = 0, 39 do redis.call('LREM', 'k' .. i, 0, ARGV[1]) end"), []byte("0"), []byte(element)}
+		_, args = scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Caller{Format: 8, Limits: scripts.LimitsFor(0, 16<<20)})
+		c.LimitGrowth(command.GrowthLimit{Bytes: 1 << 20, Refusal: "OOM"})
+		reply := command.Reply{Proto: 2}
+		require.NoError(t, catalog.Commands.Apply(c, args, &reply))
+		return string(reply.Buf)
+	}
+	require.Equal(t, "$-1\r\n", run("none"))
+	require.Equal(t, "-OOM\r\n", run("x"))
+	require.Equal(t, ":3000\r\n", runLine(t, c, "LLEN k0"))
+}

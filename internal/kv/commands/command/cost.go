@@ -209,32 +209,9 @@ func (c *Call) Cost(st *store.Store, countsValues bool) (most Cost) {
 		add(c.Spec, c.Args)
 	} else {
 		c.Spec.forEachCommand(c.Args, add)
-		if countsValues {
-			most.Memory = max(most.Memory, c.Spec.undoBytes(st, c.Args))
-		}
+		most.Memory = max(most.Memory, c.Spec.undoBytes(st, c.Args))
 	}
 	return most
-}
-
-// undoBytes returns the size of the strings that a transaction changes, if it keeps copies of them all for a rollback.
-func (s *Spec) undoBytes(st *store.Store, args [][]byte) (bytes int64) {
-	if !s.MayAccessUndeclared && !s.IsDeferrable(args) && !s.sharesWork(args) {
-		return 0
-	}
-	saved := map[string]bool{}
-	s.forEachCommand(args, func(s *Spec, args [][]byte) {
-		if s.IsWrite() && s.Group != "generic" && s.WhenFull == nil && !s.replacesValues(args) {
-			s.AnyKey(args, func(key []byte) bool {
-				it, _ := st.Head(key)
-				if it.Kind == store.String && it.Len() > argumentBytes && !saved[string(key)] {
-					saved[string(key)] = true
-					bytes += int64(it.Len())
-				}
-				return false
-			})
-		}
-	})
-	return bytes
 }
 
 // CostOf returns the cost of a single command, without the copies of large values.

@@ -1,6 +1,10 @@
 package command
 
-import "github.com/ringkv/ringkv/internal/kv/storage/store"
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
 
 // Until a script or its transaction ends, the store keeps the previous state of all that it has changed, which can be as large as the data.
 // The real size differs between replicas, so the outcome of a log entry can depend only on this estimate.
@@ -24,6 +28,10 @@ type undoEstimate struct {
 	// pending is for the values of the last write. It is kept only if that changes something, because the next one would count them again.
 	pending   int64
 	pendingAt uint64 // the revision before that write
+
+	// If the last write scatters, thinned is its key, and elements the size of that collection before it.
+	thinned  []byte
+	elements int64
 }
 
 type treeEstimate struct {
@@ -38,6 +46,11 @@ func (c *Context) CountUndo(spec *Spec, args [][]byte) int64 {
 		u.bytes += u.pending
 	}
 	u.pending, u.pendingAt = 0, st.Revision()
+	u.addRemoved(st)
+	if spec.scatters() {
+		u.thinned = append(u.thinned, args[1]...)
+		u.elements = treeElements(st, args[1])
+	}
 	copiesValues := spec.Group != "generic" && !spec.IgnoresValues(args) // otherwise the old value is moved or freed
 	for _, keys := range spec.KeySpecs {
 		first, last, step := keys.Find(args)
@@ -46,6 +59,76 @@ func (c *Context) CountUndo(spec *Spec, args [][]byte) int64 {
 		}
 	}
 	return u.bytes + u.pending
+}
+
+// scatters reports whether a write can remove elements from many more leaves than it has arguments. A sorted set also has its members
+// in a second tree, in another order.
+func (s *Spec) scatters() bool {
+	return slices.Contains([]string{"lrem", "spop", "zpopmin", "zpopmax", "zremrangebyscore", "zremrangebyrank", "zremrangebylex"}, s.Name)
+}
+
+func treeElements(st *store.Store, key []byte) int64 {
+	it, _ := st.Head(key)
+	if !it.HasTrees() {
+		return 0
+	}
+	return int64(it.Collection().Trees[0].Count)
+}
+
+// addRemoved counts a leaf for each element that the last write has removed, if that scatters.
+func (u *undoEstimate) addRemoved(st *store.Store) {
+	if u.elements > 0 {
+		left := treeElements(st, u.thinned)
+		if left > 0 && left < u.elements {
+			it, _ := st.Head(u.thinned)
+			u.addLeaves(st, u.thinned, it, undoLeafBytes*min(u.elements-left, left))
+		}
+	}
+	u.thinned, u.elements = u.thinned[:0], 0
+}
+
+// undoBytes is a leader's estimate for a transaction that may be undone, apart from its scripts. It is 0 for other transactions.
+func (s *Spec) undoBytes(st *store.Store, args [][]byte) int64 {
+	if !s.MayAccessUndeclared && !s.IsDeferrable(args) && !s.sharesWork(args) {
+		return 0
+	}
+	var u undoEstimate
+	saved := map[string]bool{}
+	s.forEachCommand(args, func(s *Spec, args [][]byte) {
+		if !s.IsWrite() || s.Group == "generic" || s.WhenFull != nil || s.replacesValues(args) {
+			return
+		}
+		s.AnyKey(args, func(key []byte) bool {
+			it, _ := st.Head(key)
+			switch {
+			case it.HasTrees():
+				u.addLeaves(st, key, it, undoLeafBytes*s.changedLeaves(st, args))
+			case it.Len() > argumentBytes && !saved[string(key)]:
+				saved[string(key)] = true
+				u.bytes += int64(it.Len())
+			}
+			return false
+		})
+	})
+	return u.bytes
+}
+
+// changedLeaves returns how many leaves of a collection a write may change.
+func (s *Spec) changedLeaves(st *store.Store, args [][]byte) int64 {
+	switch {
+	case !s.scatters() && (s.Group == "list" || s.Group == "stream") && s.Name != "lset" && s.Name != "linsert": // at their ends
+		return 0
+	case !s.scatters():
+		return int64(max(len(args)-2, 1))
+	case len(args) == 2:
+		return 1
+	}
+	count, _ := ParseInt(args[2])
+	all := treeElements(st, args[1])
+	if count == 0 || count < -all || (s.Name != "lrem" && s.popCount(args) == 0) {
+		return all
+	}
+	return min(max(count, -count), all)
 }
 
 // addKey counts a change of a key. operands is the number of arguments after it.
