@@ -74,7 +74,8 @@ func TestRollbackKeepsNoCopyOfWhatItHasRestored(t *testing.T) {
 func TestReplacedCollectionsAreFreedBeforeTheTransactionEnds(t *testing.T) {
 	for depth := range 3 {
 		for _, end := range []func(*Store){(*Store).Commit, (*Store).Rollback} {
-			s, from, to := New(1), []byte("from"), []byte("to")
+			s := New(1)
+			from, to := []byte("from"), []byte("to")
 			addMembers(s, []byte("deleted"), 0, 20_000)
 			addMembers(s, from, 0, 20_000)
 			addMembers(s, to, 5, 20_000)
