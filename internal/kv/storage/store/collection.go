@@ -226,16 +226,15 @@ func (s *Store) DeleteEmpty(key []byte) { s.deleteKey(key, ChangeDelete, true) }
 
 // Rename moves a value to another key. from must exist and differ from to. The caller must hold the write lock.
 func (s *Store) Rename(from, to []byte) {
-	_, _, r := s.lookup(from)
-	it := r.item()
+	it, _ := s.Get(from)
 	s.revision++
-	if it.IsCold() { // only its stub moves
-		s.recordChange(ChangeSet|valueOmitted, it.Kind, to, nil, it.ExpireAt)
-		s.set(to, r.storedValue(), r.storedKind(), it.ExpireAt, s.revision, false)
+	s.recordChange(ChangeSet, it.Kind, to, it.Value, it.ExpireAt)
+	_, _, r := s.lookup(from)
+	if r.isCold() { // the change has needed the value, but it stays cold
+		s.set(to, r.storedValue(), r.storedKind(), r.expireAt(), s.revision, false)
 		s.deleteKey(from, ChangeDelete, true)
 		return
 	}
-	s.recordChange(ChangeSet, it.Kind, to, it.Value, it.ExpireAt)
 	s.set(to, it.Value, it.Kind, it.ExpireAt, s.revision, false)
 	s.keepingValue(from, to, it, func() { s.deleteKey(from, ChangeDelete, true) })
 }
