@@ -181,3 +181,21 @@ func TestColdValuesAreServedWhileTheLeadersReadsHang(t *testing.T) {
 		})
 	}
 }
+
+// The follower needs entries that the leader has only on its disk.
+func TestLeaderWhoseReadsHangResignsAlthoughAFollowerIsBehind(t *testing.T) {
+	t.Parallel()
+	nodes := startWithHangingVolumes(t, 1, func(n *nodetest.Node) { n.Options.Tiering, n.Options.MemoryLimit = true, 4<<20 })
+	sick := nodetest.Leader(t, 0, nodes...)
+	i := slices.Index(nodes, sick)
+	behind, other := nodes[(i+1)%3], nodes[(i+2)%3]
+	behind.StopAndWaitForPeers(sick, other)
+	value := strings.Repeat("v", 60<<10)
+	for i := range 150 {
+		require.Equal(t, "+OK\r\n", sick.Do("SET", fmt.Sprint("k", i), value))
+	}
+	hang(t, &volumeOf(sick).reads)
+	behind.Start()
+	require.Equal(t, nodetest.Bulk(value), sick.Do("GET", "k0"))
+	require.False(t, sick.Leads(0))
+}

@@ -33,6 +33,9 @@ func (p *pacer) pause() {
 // Pace implements replica.Host.
 func (s *shard) Pace() (pause func()) { return s.node.newPacer(1) }
 
+// AwaitFor implements replica.Host.
+func (s *shard) AwaitFor(job func(), limit time.Duration) bool { return s.node.rt.AwaitFor(job, limit) }
+
 // newPacer returns a function that sleeps for the given multiple of the time worked since its last pause. In a
 // simulation it does nothing.
 func (n *Node) newPacer(ratio int) (pause func()) {

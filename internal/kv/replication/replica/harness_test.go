@@ -288,3 +288,9 @@ func (hs *harness) StartChild(*Child)        {}
 func (hs *harness) SnapshotStored(*Replica)  { hs.snapshotsStored++ }
 func (hs *harness) Lost(cluster.NodeID) bool { return false }
 func (hs *harness) Format() int              { return cmp.Or(hs.format, formats.Latest) }
+
+// AwaitFor implements replica.Host.
+func (hs *harness) AwaitFor(job func(), _ time.Duration) bool {
+	job()
+	return true
+}

@@ -40,7 +40,7 @@ type SnapshotHeader struct {
 	Cold      bool   // most of the data is in the sender's value files
 }
 
-// Host is the environment in which a replica runs. No method blocks. Unless noted otherwise, methods are called only by
+// Host is the environment in which a replica runs. Only AwaitFor blocks. Unless noted otherwise, methods are called only by
 // the owner.
 type Host interface {
 	// Send hands a message to the transport. Messages may be lost, not
@@ -59,6 +59,8 @@ type Host interface {
 	Wake(r *Replica)
 	// Background runs fn on a goroutine of its own.
 	Background(fn func())
+	// AwaitFor runs job on a goroutine of its own, waits for at most limit, and reports whether it has ended.
+	AwaitFor(job func(), limit time.Duration) bool
 	// BeginCompaction reports whether the replica may write a snapshot now. A node runs one compaction at a time,
 	// because many become due together and each uses as much CPU and disk bandwidth as it can get.
 	BeginCompaction() bool

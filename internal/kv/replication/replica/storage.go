@@ -3,6 +3,8 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
+	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -16,7 +18,8 @@ type storage struct {
 	*member
 	hard       *raftpb.HardState // initial state
 	quarantine func(error)
-	unreadable bool // a read has failed, and the replica is quarantined
+	unreadable bool                 // a read has failed, and the replica is quarantined
+	slowReads  map[uint64]*slowRead // by their first index
 }
 
 var _ raft.Storage = (*storage)(nil)
@@ -28,11 +31,52 @@ func (s *storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 
 // Entries implements raft.Storage.
 func (s *storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
-	es, err := s.log.Entries(lo, hi, maxSize)
+	read := s.log.Entries
+	if s.leading && lo <= s.applied && s.log.IsOnlyOnDisk(lo) {
+		read = s.readForFollower
+	}
+	es, err := read(lo, hi, maxSize)
 	if err != nil {
 		return nil, s.translate(err)
 	}
 	return raftEntries(es), nil
+}
+
+const (
+	// logReadWait is how long a leader waits for the entries of a follower that is behind.
+	logReadWait = 100 * time.Millisecond
+	// maxSlowReads bounds the results that are kept for followers that no longer ask for them.
+	maxSlowReads = 8
+)
+
+// slowRead is a read of the log that may continue in the background.
+type slowRead struct {
+	isDone  atomic.Bool
+	entries []wal.Entry
+	err     error
+}
+
+// readForFollower reads applied entries from the disk. If that takes long, it returns none, and raft asks again after the next heartbeat.
+// A leader that waited for a hung disk could neither resign nor pass on the calls of its node's clients.
+func (s *storage) readForFollower(lo, hi, maxSize uint64) ([]wal.Entry, error) {
+	read := s.slowReads[lo]
+	if read == nil {
+		read = new(slowRead)
+		log, end := s.log, min(hi, s.applied+1) // later entries could be replaced meanwhile
+		s.host.AwaitFor(func() {
+			read.entries, read.err = log.Entries(lo, end, maxSize)
+			read.isDone.Store(true)
+		}, logReadWait)
+	}
+	if read.isDone.Load() {
+		delete(s.slowReads, lo)
+		return read.entries, read.err
+	}
+	if s.slowReads == nil || len(s.slowReads) == maxSlowReads {
+		s.slowReads = map[uint64]*slowRead{}
+	}
+	s.slowReads[lo] = read
+	return nil, nil
 }
 
 // Term implements raft.Storage.

@@ -17,7 +17,8 @@ type succession struct {
 
 	// target is where the leader's log ended when it wanted to resign, or 0. A voter that has stored that entry has a working disk,
 	// whatever has become of its reports.
-	target uint64
+	target   uint64
+	targetAt uint64 // the tick at which it was set
 	// retryAt is the earliest tick for the next attempt. Writes wait during a transfer, even one that fails.
 	retryAt uint64
 }
@@ -36,18 +37,25 @@ func (s *succession) shouldResign(progress func() []cluster.Progress) bool {
 		return false
 	}
 	if s.target == 0 {
-		s.target = s.log.LastIndex()
+		s.target, s.targetAt = s.log.LastIndex(), s.ticks
 	}
 	// A leader that is only slow does not count on disks that were just as slow a moment ago.
 	worst := cluster.DiskFine
 	if own == cluster.DiskStalled {
 		worst = cluster.DiskRecovering
 	}
-	better := 0
+	var better, behind int
 	for _, p := range progress() {
-		if p.Active && p.Match >= s.target && contains(s.config.Voters, p.ID) && s.disk(p.ID) <= worst {
+		isBetter := p.Active && contains(s.config.Voters, p.ID) && s.disk(p.ID) <= worst
+		if isBetter && p.Match >= s.target {
 			better++
+		} else if isBetter {
+			behind++
 		}
+	}
+	// A stalled leader cannot read what a voter lacks, but its successor can. If that voter's disk hung too, it would have said so by now.
+	if own == cluster.DiskStalled && better > 0 && s.ticks-s.targetAt >= uint64(s.timing.ElectionTicks)/2 {
+		better += behind
 	}
 	if better <= len(s.config.Voters)/2 {
 		return false

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
@@ -256,4 +257,10 @@ func TestTailRecoveryUsesNewestConfig(t *testing.T) {
 		d.respond(4, 5, position{4, 3}, newer)
 	}
 	require.False(t, d.TailUnverified())
+}
+
+// AwaitFor implements replica.Host.
+func (rr *recoveringReplica) AwaitFor(job func(), _ time.Duration) bool {
+	job()
+	return true
 }

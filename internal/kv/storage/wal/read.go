@@ -68,6 +68,13 @@ func (g *Group) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
 	return out, nil
 }
 
+// IsOnlyOnDisk reports whether Entries would have to read a file for an entry.
+func (g *Group) IsOnlyOnDisk(index uint64) bool {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+	return index >= g.first && index < g.tailFirst
+}
+
 // fileEntry is an entry to be read from a segment file.
 type fileEntry struct {
 	at          location

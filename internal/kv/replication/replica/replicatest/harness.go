@@ -239,3 +239,9 @@ func (host) SnapshotStored(*replica.Replica)                  {}
 func (host) Lost(cluster.NodeID) bool                         { return false }
 func (host) Disk(cluster.NodeID) cluster.DiskCondition        { return cluster.DiskFine }
 func (host) Format() int                                      { return formats.Latest }
+
+// AwaitFor implements replica.Host.
+func (host) AwaitFor(job func(), _ time.Duration) bool {
+	job()
+	return true
+}
