@@ -159,6 +159,6 @@ func TestRedirectedInvalidationsSurviveABrokenLink(t *testing.T) {
 	invalidations.do("SUBSCRIBE", "__redis__:invalidate")
 	dial(t, nodes[2], "CLIENT TRACKING ON REDIRECT "+id, "GET "+key)
 	cutLinks(t, nodes[2], nodes[:2]...)
-	dial(t, nodes[0], "SET "+key+" new")
-	require.Equal(t, []string{"(nil)"}, invalidations.receive(1), "the client must flush its cache")
+	// A write here could still reach the node in the reply to its last poll, because the others connect to it again.
+	require.Equal(t, []string{"(nil)"}, invalidations.receive(1), "the client must flush its cache, because it may miss writes")
 }
