@@ -123,6 +123,22 @@ func TestReadOfOneHotKeyNeedsNoLocks(t *testing.T) {
 	require.Regexp(t, `^\*2 \$1 [12] \$-1$`, flattenReply(fixture.Reply(t, c)))
 }
 
+func TestSlowReadIsNotRepeatedWithoutLocks(t *testing.T) {
+	t.Parallel()
+	for delay, wantAttempts := range map[time.Duration]int{0: 3, 50 * time.Millisecond: 1} {
+		s := startClusterWithStoppedClock(t, 1, 4)[0]
+		r := newDistantCoordinator(s)
+		r.start("MGET a b")
+		for len(r.inFlight) > 0 { // until it turns to the sequencer, which is out of reach
+			s.do("INCR", "a")
+			s.do("INCR", "b")
+			s.advance(delay)
+			r.deliver(<-r.inFlight)
+		}
+		require.EqualValues(t, wantAttempts, r.txns.Stats().Confirmations.Load(), "if each request takes %v", delay)
+	}
+}
+
 func TestWaitingReadsShareOneRequestPerPartition(t *testing.T) {
 	t.Parallel()
 	s := startClusterWithStoppedClock(t, 1, 4)[0]

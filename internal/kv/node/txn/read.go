@@ -2,15 +2,21 @@ package txn
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/node/strategy"
 )
 
+// slowRead is the duration after which an attempt that finds its keys changed is not repeated. Another would leave the writers as much
+// time to change them again, so it would only triple the delay that a slow node causes.
+const slowRead = 100 * time.Millisecond
+
 // read carries out strategy.Read. It takes one round, and another if a key has changed recently; twophase.Snapshot explains why.
 func (t *txn) read() (again bool) {
 	plan, from := t.plan, t.requester()
+	beganAt := t.svc.rt.Clock.Monotonic()
 	from.noTouch = t.call.NoTouch
 	requests := make([]twophase.Request, len(plan.Participants))
 	for i, at := range plan.Participants {
@@ -37,7 +43,7 @@ func (t *txn) read() (again bool) {
 	if failed >= 0 {
 		return t.abort(results[failed])
 	}
-	if again, ok := t.confirm(from, snapshots); !ok {
+	if again, ok := t.confirm(from, snapshots, beganAt); !ok {
 		return again
 	}
 	plan.PlanWrites() // a read has no writes, but this joins the replies
@@ -46,7 +52,7 @@ func (t *txn) read() (again bool) {
 }
 
 // confirm runs the second round, if the participants' snapshots need one. If ok is false, the attempt has ended.
-func (t *txn) confirm(from *requester, snapshots []twophase.Snapshot) (again, ok bool) {
+func (t *txn) confirm(from *requester, snapshots []twophase.Snapshot, beganAt int64) (again, ok bool) {
 	hasChanged := func(s twophase.Snapshot) bool { return s.HasChanged }
 	first := slices.IndexFunc(snapshots, hasChanged)
 	if first < 0 {
@@ -68,10 +74,14 @@ func (t *txn) confirm(from *requester, snapshots []twophase.Snapshot) (again, ok
 			again = true
 		}
 	}
-	if again {
-		t.svc.countRetry(RetryChanged)
+	if !again {
+		return false, true
 	}
-	return again, !again
+	t.svc.countRetry(RetryChanged)
+	if t.svc.since(beganAt) >= slowRead {
+		t.facts.Reads = strategy.MaxReads
+	}
+	return true, false
 }
 
 // parseSnapshot is like twophase.ParseSnapshot, and keeps the stamp for later reads.
