@@ -8,36 +8,61 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 )
 
-// cgroup is a control group with a memory limit. The kernel kills a process that exceeds it, as in a container.
+const cgroupRoot = "/sys/fs/cgroup"
+
+// cgroup is a control group, with which the kernel limits a process as it does in a container. Creating one needs root.
 type cgroup struct{ dir string }
 
-// newCgroup creates a group without swap. It needs root.
-func newCgroup(bytes int64) (*cgroup, error) {
-	g, root := &cgroup{}, "/sys/fs/cgroup"
-	limits := [][2]string{{"memory.max", fmt.Sprint(bytes)}, {"memory.swap.max", "0"}}
-	if _, err := os.Stat(root + "/memory/memory.limit_in_bytes"); err == nil {
-		root += "/memory" // version 1
-		limits = [][2]string{{"memory.limit_in_bytes", fmt.Sprint(bytes)}, {"memory.memsw.limit_in_bytes", fmt.Sprint(bytes)}}
+// cgroupSetting is the value for a file of a cgroup.
+type cgroupSetting struct{ file, value string }
+
+// newMemoryCgroup creates a group without swap. The kernel kills a process that exceeds its limit.
+func newMemoryCgroup(bytes int64) (*cgroup, error) {
+	limit := fmt.Sprint(bytes)
+	return newCgroup("memory",
+		[]cgroupSetting{{"memory.limit_in_bytes", limit}, {"memory.memsw.limit_in_bytes", limit}},
+		[]cgroupSetting{{"memory.max", limit}, {"memory.swap.max", "0"}})
+}
+
+// newCPUCgroup creates a group that gets the given CPU time in every period of 100 ms.
+func newCPUCgroup(quota time.Duration) (*cgroup, error) {
+	micros := fmt.Sprint(quota.Microseconds())
+	return newCgroup("cpu", []cgroupSetting{{"cpu.cfs_quota_us", micros}}, []cgroupSetting{{"cpu.max", micros}})
+}
+
+// newCgroup creates a group with the settings for the machine's version of cgroups. The kernel may lack all but the first.
+func newCgroup(controller string, version1, version2 []cgroupSetting) (*cgroup, error) {
+	root, settings := cgroupRoot, version2
+	if _, err := os.Stat(filepath.Join(cgroupRoot, controller, version1[0].file)); err == nil {
+		root, settings = filepath.Join(cgroupRoot, controller), version1
 	}
-	var err error
-	g.dir, err = os.MkdirTemp(root, "ringkv-limits-")
+	dir, err := os.MkdirTemp(root, "ringkv-limits-")
 	if err != nil {
 		return nil, fmt.Errorf("create a cgroup: %w", err)
 	}
-	for i, limit := range limits {
-		name := filepath.Join(g.dir, limit[0])
+	g := &cgroup{dir: dir}
+	for i, s := range settings {
+		name := filepath.Join(dir, s.file)
 		_, err := os.Stat(name)
 		if i > 0 && errors.Is(err, fs.ErrNotExist) {
-			continue // the kernel does not account for swap
+			continue
 		}
-		if err := os.WriteFile(name, []byte(limit[1]), 0); err != nil {
-			return nil, errors.Join(fmt.Errorf("limit the memory of a cgroup: %w", err), g.remove())
+		if err := os.WriteFile(name, []byte(s.value), 0); err != nil {
+			return nil, errors.Join(fmt.Errorf("limit the %s of a cgroup: %w", controller, err), g.remove())
 		}
 	}
 	return g, nil
 }
+
+// add moves a running process into the group.
+func (g *cgroup) add(pid int) error {
+	return os.WriteFile(filepath.Join(g.dir, "cgroup.procs"), []byte(fmt.Sprint(pid)), 0)
+}
+
+func (g *cgroup) parent() *cgroup { return &cgroup{dir: filepath.Dir(g.dir)} }
 
 // wrap returns a command that runs another in the group, from its first allocation on.
 func (g *cgroup) wrap(args []string) []string {

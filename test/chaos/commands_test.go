@@ -44,7 +44,7 @@ func TestLimitsHoldForEveryCommand(t *testing.T) {
 	if *budget == 0 {
 		t.Skip("long-running: use make limits")
 	}
-	probe, err := newCgroup(smallestPod)
+	probe, err := newMemoryCgroup(smallestPod)
 	if err != nil {
 		require.False(t, *complete, "with -complete the test must be able to create a cgroup: %v", err)
 		t.Skipf("needs root, to create a cgroup: %v", err)

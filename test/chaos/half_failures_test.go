@@ -45,7 +45,7 @@ var halfFailures = []halfFailure{
 	}},
 	{"link that loses 40 %", health.NodesDisconnected, lossyLink(0.4)},
 	{"link that loses 15 %", health.NodesDisconnected, lossyLink(0.15)},
-	{"a twentieth of the CPU", "wait for a CPU", func(_ *chaos, a, _ *machine) func() { return a.throttle() }},
+	{"a twentieth of the CPU", "wait for a CPU", func(c *chaos, a, _ *machine) func() { return c.throttle(&a.process) }},
 	{"hung disk", health.DisksSlow, func(c *chaos, _, _ *machine) func() {
 		machines := c.currentMachines()
 		disk := machines[slices.IndexFunc(machines, hasVolumeKind(volumeCrashFS))].disk
@@ -58,7 +58,7 @@ var halfFailures = []halfFailure{
 	}},
 	{"a twentieth of the CPU while a node joins", "wait for a CPU", func(c *chaos, a, _ *machine) func() {
 		defer c.addNodeDuringFault()
-		return a.throttle()
+		return c.throttle(&a.process)
 	}},
 }
 
@@ -72,20 +72,24 @@ func lossyLink(share float64) func(c *chaos, a, b *machine) func() {
 	return func(c *chaos, a, b *machine) func() { return c.network.dropSomeFrom(b.number, a.number, share) }
 }
 
-// throttle lets the process run for 5 ms of every 100, as the kernel does with a CPU limit of 50m.
-func (p *process) throttle() (end func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var throttling sync.WaitGroup
-	throttling.Go(func() {
-		for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
-			resume := p.pause()
-			time.Sleep(95 * time.Millisecond)
-			resume()
-		}
-	})
+// throttle gives a process the CPU limit 50m. Stopping it with signals for 95 % of the time would leave it less than that, by as much as
+// other processes compete for the rest.
+func (c *chaos) throttle(p *process) (end func()) {
+	g, err := newCPUCgroup(5 * time.Millisecond)
+	if err != nil {
+		c.problem("%v", err)
+		return func() {}
+	}
+	p.mu.Lock()
+	pid := p.cmd.Process.Pid
+	p.mu.Unlock()
+	if err := g.add(pid); err != nil {
+		c.problem("%v", err)
+	}
 	return func() {
-		cancel()
-		throttling.Wait()
+		if err := errors.Join(g.parent().add(pid), g.remove()); err != nil {
+			c.problem("%v", err)
+		}
 	}
 }
 
@@ -111,7 +115,7 @@ func TestEveryCallSucceedsBesideOneHalfFailure(t *testing.T) {
 		isCleared := func() bool { return !slices.ContainsFunc(c.findings(), f.isNamedBy) }
 		assert.Eventually(t, isCleared, time.Minute, time.Second, "%s is still reported", f.name)
 		result := stop()
-		c.logf("%s: %d calls, the slowest took %v", f.name, result.calls, result.slowest.Round(time.Millisecond))
+		c.logf("%s: %d calls, the slowest was %s with %v", f.name, result.calls, result.slowestCall, result.slowest.Round(time.Millisecond))
 		assert.Empty(t, result.failures, f.name)
 		assert.Less(t, result.slowest, maxPause, f.name)
 		assert.True(t, isNamed, "%s was not reported as %s", f.name, f.named)
@@ -137,10 +141,11 @@ func (c *chaos) findings() []health.Finding {
 
 // probeResult is what the probers have seen.
 type probeResult struct {
-	mu       sync.Mutex
-	calls    int
-	slowest  time.Duration
-	failures []string
+	mu          sync.Mutex
+	calls       int
+	slowest     time.Duration
+	slowestCall string
+	failures    []string
 }
 
 // probes are calls on one partition, on all, and with keys that are not known in advance.
@@ -184,7 +189,9 @@ func (r *probeResult) add(what string, took time.Duration, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.calls++
-	r.slowest = max(r.slowest, took)
+	if took > r.slowest {
+		r.slowest, r.slowestCall = took, what
+	}
 	if err != nil && !errors.Is(err, redis.Nil) {
 		r.failures = append(r.failures, fmt.Sprintf("%s after %v: %v", what, took, err))
 	}

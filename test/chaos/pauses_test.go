@@ -56,7 +56,7 @@ var pauseFaults = []struct {
 	{"It loses 40 % of them", func(c *chaos, _ *store, leader, follower int) func() {
 		return c.network.dropSomeFrom(follower, leader, 0.4)
 	}},
-	{"The leader gets a twentieth of a CPU", func(_ *chaos, s *store, leader, _ int) func() { return s.processes[leader-1].throttle() }},
+	{"The leader gets a twentieth of a CPU", func(c *chaos, s *store, leader, _ int) func() { return c.throttle(s.processes[leader-1]) }},
 }
 
 // TestPausesBesideEtcd is a measurement. It prints, for each fault, the longest pause of the luckiest and the unluckiest member's client.

@@ -65,7 +65,7 @@ func startPod(binary, dir string, at localcluster.Addresses, size podSize, died 
 
 func (p *pod) limit() (err error) {
 	if p.disk == 0 {
-		p.cgroup, err = newCgroup(p.memory)
+		p.cgroup, err = newMemoryCgroup(p.memory)
 		return err
 	}
 	if err := unix.Mount("tmpfs", p.volume, "tmpfs", 0, fmt.Sprint("size=", p.disk)); err != nil {
