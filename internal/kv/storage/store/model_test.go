@@ -47,7 +47,7 @@ func requireEqual(t require.TestingT, m *model, s *Store) {
 		got, ok := s.Get([]byte(k))
 		require.True(t, ok, "key %q", k)
 		require.Equal(t, want, modelItem{string(got.Value), got.ExpireAt, got.Version}, "key %q", k)
-		bytes += int64(recordSize(len(k), len(want.value), want.expireAt != 0))
+		bytes += int64(recordSize(len(k), len(want.value), needsExpiryField(len(want.value), want.expireAt)))
 	}
 	require.Equal(t, bytes, s.Bytes())
 	keys, mean := s.expiry.count, s.expiry.mean()

@@ -25,7 +25,7 @@ func (s *Store) PatchString(key []byte, length int, patches ...Patch) {
 		old = s.Tiering.coldItem(r)
 	}
 	length = max(length, len(old.Value))
-	if r.size() <= largeRecord || r.isCold() || slices.ContainsFunc(s.Feed.queues, func(q *EventQueue) bool { return q.wants(key) }) {
+	if r.valueLen() <= largeRecord || r.isCold() || slices.ContainsFunc(s.Feed.queues, func(q *EventQueue) bool { return q.wants(key) }) {
 		value := slices.Grow(s.scratch[:0], length)[:length]
 		clear(value[copy(value, old.Value):])
 		applyPatches(value, patches)
@@ -56,7 +56,7 @@ func (s *Store) patchLarge(key []byte, length int, patches []Patch, version uint
 	hash := wyhash.Sum64(key, s.seed)
 	n, i, r := s.find(key, hash)
 	e := s.index.segments[n].slots[i]
-	l, before, size := e.location(), r.valueLen(), recordSize(len(key), length, r.expires())
+	l, before, size := e.location(), r.valueLen(), recordSize(len(key), length, r.hasExpiryField())
 	if s.isPinned(l.chunk()) || size > cap(s.arena.chunks[l.chunk()].data) {
 		capacity := max(size, r.size())
 		if length > before {

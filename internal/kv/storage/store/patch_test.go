@@ -44,6 +44,10 @@ func TestPatchStringEqualsSet(t *testing.T) {
 		case n <= 11 && depth > 0:
 			depth--
 			both([]func(*Store){(*Store).Commit, (*Store).Rollback}[n%2])
+		case n == 14 || n == 15:
+			expireAt := int64(random.IntN(3))
+			model.Set(key, it.Value, expireAt)
+			patched.SetExpiry(key, expireAt)
 		case n == 12 && depth == 0:
 			snapshots = append(snapshots, frozen{patched.Snapshot(), model.Hash()})
 		case n == 13 && depth == 0 && len(snapshots) > 0:
@@ -79,4 +83,16 @@ func TestPatchStringEqualsSet(t *testing.T) {
 		}
 	}
 	require.Equal(t, childHash, child.Hash())
+}
+
+func TestExpiryOfALongStringChangesInPlace(t *testing.T) {
+	s, key := New(1), []byte("k")
+	s.Set(key, make([]byte, 1<<20), 0)
+	before, _ := s.Get(key)
+	for _, expireAt := range []int64{5, 7, 0} {
+		s.SetExpiry(key, expireAt)
+		it, _ := s.Get(key)
+		require.Equal(t, expireAt, it.ExpireAt)
+		require.Same(t, &before.Value[0], &it.Value[0])
+	}
 }

@@ -9,8 +9,8 @@ import "encoding/binary"
 //	|E keyLen| valLen |    version     |  expireAt (E)  | key | value | pad to 8
 //	+--------+--------+----------------+----------------+-----+-------+
 //
-// Numbers are little endian. E, the top bit of keyLen, is set if expireAt is present. keyLen and version also hold the
-// kind; see kind.go.
+// Numbers are little endian. E, the top bit of keyLen, is set if expireAt is present; see needsExpiryField. keyLen and version also hold
+// the kind; see kind.go.
 const (
 	recordHeader = 16
 	expireBytes  = 8
@@ -21,18 +21,25 @@ const (
 )
 
 // recordSize returns the size of a record, including padding.
-func recordSize(keyLen, valueLen int, expires bool) int {
+func recordSize(keyLen, valueLen int, hasExpiryField bool) int {
 	n := recordHeader + keyLen + valueLen
-	if expires {
+	if hasExpiryField {
 		n += expireBytes
 	}
 	return (n + 7) &^ 7
 }
 
+// needsExpiryField reports whether a record has expireAt. That of a long value always does, so that EXPIRE and PERSIST need not move it.
+func needsExpiryField(valueLen int, expireAt int64) bool {
+	return expireAt != 0 || valueLen > largeRecord
+}
+
 // record is an encoded record, followed by the rest of its chunk.
 type record []byte
 
-func (r record) expires() bool { return r[3]&0x80 != 0 }
+func (r record) hasExpiryField() bool { return r[3]&0x80 != 0 }
+
+func (r record) expires() bool { return r.expireAt() != 0 }
 
 func (r record) keyLen() int {
 	return int(binary.LittleEndian.Uint32(r) & maxKeyBytes)
@@ -41,13 +48,13 @@ func (r record) keyLen() int {
 func (r record) valueLen() int { return int(binary.LittleEndian.Uint32(r[4:])) }
 
 func (r record) keyStart() int {
-	if r.expires() {
+	if r.hasExpiryField() {
 		return recordHeader + expireBytes
 	}
 	return recordHeader
 }
 
-func (r record) size() int { return recordSize(r.keyLen(), r.valueLen(), r.expires()) }
+func (r record) size() int { return recordSize(r.keyLen(), r.valueLen(), r.hasExpiryField()) }
 
 func (r record) key() []byte {
 	from := r.keyStart()
@@ -56,7 +63,7 @@ func (r record) key() []byte {
 }
 
 func (r record) expireAt() int64 {
-	if !r.expires() {
+	if !r.hasExpiryField() {
 		return 0
 	}
 	return int64(binary.LittleEndian.Uint64(r[recordHeader:]))
@@ -94,10 +101,11 @@ func (r record) setLengthAndVersion(valueLen int, version uint64) {
 	binary.LittleEndian.PutUint64(r[8:], version)
 }
 
-// put writes a whole record. The value may alias any record, including r.
+// put writes a whole record. The value may alias any record, including r. If it is in its place already, it is not copied.
 func (r record) put(key, value []byte, kind Kind, expireAt int64, version uint64) {
 	keyLen, kindBits := kind.bits()
-	if keyLen |= uint32(len(key)); expireAt != 0 {
+	keyLen |= uint32(len(key))
+	if needsExpiryField(len(value), expireAt) {
 		keyLen |= expireFlag
 		binary.LittleEndian.PutUint64(r[recordHeader:], uint64(expireAt))
 	}

@@ -284,8 +284,8 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 		value = s.scoreBuf
 	}
 	hash := wyhash.Sum64(key, s.seed)
-	expires := expireAt != 0
-	size := recordSize(len(key), len(value), expires)
+	hasExpiryField := needsExpiryField(len(value), expireAt)
+	size := recordSize(len(key), len(value), hasExpiryField)
 	n, i, old := s.find(key, hash)
 	if s.undo != nil {
 		s.undo.saveKey(key, old)
@@ -307,12 +307,14 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 		s.Tiering.noteEditedValue(old)
 	}
 	trees := !isStub && Item{Kind: kind, Value: value}.HasTrees()
-	if old != nil && old.expires() == expires && old.size() == size && (!trees || old.hasTrees()) && !isStub && !old.isCold() {
+	fits := old != nil && old.hasExpiryField() == hasExpiryField && old.size() == size
+	if fits && (!trees || old.hasTrees()) && !isStub && !old.isCold() {
 		if l := s.index.segments[n].slots[i].location(); !s.isPinned(l.chunk()) {
 			s.overwrite(l, old, key, value, kind, expireAt, version)
 			due := old.nextExpiry()
-			if kind != String {
-				s.index.writable(n).slots[i] = makeEntry(tagOf(hash), l, due != 0)
+			e := makeEntry(tagOf(hash), l, due != 0)
+			if e != s.index.segments[n].slots[i] {
+				s.index.writable(n).slots[i] = e
 			}
 			s.lowerExpiryBounds(&s.index.segments[n], due)
 			if trees {

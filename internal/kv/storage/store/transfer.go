@@ -362,7 +362,8 @@ func (tb *table) rewrite(n uint32, i int, old record, stored []byte, kind Kind) 
 	if tb.splitLeftovers.has(key) {
 		return
 	}
-	l, r := tb.allocate(recordSize(len(key), len(stored), old.expires()), ring.Slot(key), kind, false)
+	size := recordSize(len(key), len(stored), needsExpiryField(len(stored), old.expireAt()))
+	l, r := tb.allocate(size, ring.Slot(key), kind, false)
 	r.put(key, stored, kind, old.expireAt(), old.version())
 	tb.arena.addToTally(l, r)
 	tb.index.writable(n).slots[i] = makeEntry(e.tag(), l, e.expires())
