@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
@@ -39,6 +40,7 @@ type documentUser struct {
 func (u *User) seal() *User {
 	u.encoded = string(mustMarshal(documentUser{u.name, u.owner, u.since, u.Rules(), u.setIn, u.inherited, u.formerOwner}))
 	u.shownRules = strings.Join(u.rules(false), " ")
+	u.scriptPermissions = new(atomic.Pointer[[]byte])
 	return u
 }
 

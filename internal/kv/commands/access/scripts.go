@@ -10,11 +10,20 @@ import (
 
 // ScriptPermissions encodes the user's permissions for use in scripts: the user name, followed by one line of rules per
 // selector. Commands are listed individually, so that the result does not depend on a version's category assignments.
-// It returns nil for an unrestricted user.
+// It returns nil for an unrestricted user. The caller must not change the result.
 func (u *User) ScriptPermissions() []byte {
 	if u.unrestricted {
 		return nil
 	}
+	known := u.scriptPermissions.Load()
+	if known == nil {
+		known = new(u.encodeScriptPermissions())
+		u.scriptPermissions.Store(known)
+	}
+	return *known
+}
+
+func (u *User) encodeScriptPermissions() []byte {
 	lines := []string{u.name}
 	for i := range u.selectors {
 		s := &u.selectors[i]

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
@@ -50,6 +51,8 @@ type User struct {
 
 	// Every change writes and reads the whole list, so each user keeps its part of Users.Encode and Users.Status; see seal.
 	encoded, shownRules string
+	// scriptPermissions is filled on first use, because most users run no scripts.
+	scriptPermissions *atomic.Pointer[[]byte]
 }
 
 // newUser returns a user in the initial state of ACL SETUSER: disabled and without permissions.
