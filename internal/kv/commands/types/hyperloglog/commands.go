@@ -10,6 +10,9 @@ const (
 	errCorrupt = "INVALIDOBJ Corrupted HLL object detected"
 )
 
+// stepsPerKey is what reading all registers costs a script. It cannot depend on recentEstimates, which differ between replicas.
+const stepsPerKey = registers / 32
+
 // open returns the HyperLogLog stored at key. On failure it writes an error reply.
 func open(c *command.Context, key []byte, r *command.Reply) (it store.Item, ok bool) {
 	it, ok = c.String(key, r)
@@ -26,14 +29,11 @@ func (s *sketch) mergeKey(c *command.Context, key []byte, r *command.Reply) (it 
 	if !ok || !it.Exists() {
 		return it, ok
 	}
-	const registersPerStep = 32
-	c.CountWork(registers / registersPerStep)
-	var other sketch
-	if !other.decode(it.Value) {
+	c.CountWork(stepsPerKey)
+	if !s.merge(it.Value) {
 		r.Error(errCorrupt)
 		return it, false
 	}
-	s.merge(&other)
 	return it, true
 }
 
@@ -52,7 +52,7 @@ func add(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	var s sketch
-	if it.Exists() && !s.decode(it.Value) {
+	if it.Exists() && !s.merge(it.Value) {
 		r.Error(errCorrupt)
 		return
 	}
@@ -101,18 +101,8 @@ func addDense(c *command.Context, args [][]byte, it store.Item, r *command.Reply
 // PFCOUNT key [key ...]
 func count(c *command.Context, args [][]byte, r *command.Reply) {
 	if len(args) == 2 {
-		it, ok := open(c, args[1], r)
-		if !ok {
-			return
-		}
-		if !it.Exists() {
-			r.Int(0)
-			return
-		}
-		if estimate, current := cachedEstimate(it.Value); current {
-			r.Int(int64(estimate))
-			return
-		}
+		countOne(c, args[1], r)
+		return
 	}
 	const registersPerElement = 64 // registers that cost as much as one collection element
 	if c.ShouldOffload((len(args) - 1) * registers / registersPerElement) {
@@ -125,6 +115,27 @@ func count(c *command.Context, args [][]byte, r *command.Reply) {
 		}
 	}
 	r.Int(int64(s.estimate()))
+}
+
+func countOne(c *command.Context, key []byte, r *command.Reply) {
+	it, ok := open(c, key, r)
+	if !ok {
+		return
+	}
+	if !it.Exists() {
+		r.Int(0)
+		return
+	}
+	estimate, ok := cachedEstimate(it.Value)
+	if !ok {
+		c.CountWork(stepsPerKey)
+		estimate, ok = estimateOf(it.Value)
+	}
+	if !ok {
+		r.Error(errCorrupt)
+		return
+	}
+	r.Int(int64(estimate))
 }
 
 // PFMERGE destkey [sourcekey [sourcekey ...]]
@@ -172,7 +183,7 @@ func debug(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error("ERR HLL encoding is not sparse")
 	case command.Is(subcommand, "GETREG"), command.Is(subcommand, "TODENSE"):
 		var s sketch
-		if !s.decode(it.Value) {
+		if !s.merge(it.Value) {
 			r.Error(errCorrupt)
 			return
 		}

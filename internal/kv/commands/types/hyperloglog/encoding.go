@@ -3,6 +3,7 @@ package hyperloglog
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -30,8 +31,7 @@ const (
 	// maxSparseBytes is the default of the Redis setting hll-sparse-max-bytes.
 	maxSparseBytes = 3000
 
-	maxShortZeroRun = 64    // one-byte opcode
-	maxLongZeroRun  = 16384 // two-byte opcode
+	maxShortZeroRun = 64 // of the one-byte opcode; the longer one can hold all registers
 	maxValueRun     = 4
 	maxSparseRank   = 32
 )
@@ -46,12 +46,12 @@ func cachedEstimate(value []byte) (estimate uint64, current bool) {
 	return binary.LittleEndian.Uint64(value[8:]), value[headerBytes-1]&staleCacheBit == 0
 }
 
-// decode fills s from an encoded HyperLogLog. It returns false if the encoding is corrupt.
-func (s *sketch) decode(value []byte) bool {
+// merge raises each register to that of an encoded HyperLogLog. It returns false if the encoding is corrupt.
+func (s *sketch) merge(value []byte) bool {
 	body := value[headerBytes:]
 	if value[4] == dense {
-		for i := range s {
-			s[i] = rankAt(body, i)
+		for i := range words {
+			s.setWord(i, maxBytes(s.word(i), unpackWord(body[i*packedWordBytes:])))
 		}
 		return true
 	}
@@ -61,11 +61,33 @@ func (s *sketch) decode(value []byte) bool {
 		if !ok || r.length > registers-at {
 			return false
 		}
-		for end := at + r.length; at < end; at++ {
-			s[at] = r.rank
+		if r.rank > 0 {
+			for i := at; i < at+r.length; i++ {
+				s[i] = max(s[i], r.rank)
+			}
 		}
+		at += r.length
 	}
 	return at == registers
+}
+
+// packedWordBytes is the size of a word's registers in the dense encoding.
+const packedWordBytes = wordRegisters * registerBits / 8
+
+// unpackWord decodes the first word of the dense encoding. Each step halves the groups of registers, and moves the halves apart.
+func unpackWord(b []byte) uint64 {
+	w := uint64(binary.LittleEndian.Uint32(b)) | uint64(binary.LittleEndian.Uint16(b[4:]))<<32
+	w = w&0x0000000000ffffff | w<<8&0x00ffffff00000000
+	w = w&0x00000fff00000fff | w<<4&0x0fff00000fff0000
+	return w&0x003f003f003f003f | w<<2&0x3f003f003f003f00
+}
+
+// appendPackedWord undoes unpackWord.
+func appendPackedWord(dst []byte, w uint64) []byte {
+	w = w&0x003f003f003f003f | w&0x3f003f003f003f00>>2
+	w = w&0x00000fff00000fff | w&0x0fff00000fff0000>>4
+	w = w&0x0000000000ffffff | w&0x00ffffff00000000>>8
+	return binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint32(dst, uint32(w)), uint16(w>>32))
 }
 
 // run is a sequence of equal registers in the sparse encoding.
@@ -127,9 +149,9 @@ func (s *sketch) appendTo(dst []byte, allowSparse bool) []byte {
 		}
 	}
 	dst = appendHeader(dst[:from], dense)
-	dst = append(dst, make([]byte, denseBytes-headerBytes)...)
-	for i, rank := range s {
-		setRank(dst[from+headerBytes:], i, rank)
+	dst = slices.Grow(dst, denseBytes-headerBytes)
+	for i := range words {
+		dst = appendPackedWord(dst, s.word(i))
 	}
 	return dst
 }
@@ -138,14 +160,7 @@ func (s *sketch) appendSparse(dst []byte) (_ []byte, ok bool) {
 	from := len(dst)
 	dst = appendHeader(dst, sparse)
 	for i := 0; i < registers; {
-		rank, longest := s[i], maxLongZeroRun
-		if rank > 0 {
-			longest = maxValueRun
-		}
-		n := 1
-		for i+n < registers && n < longest && s[i+n] == rank {
-			n++
-		}
+		rank, n := s[i], s.runLength(i)
 		i += n
 		switch {
 		case rank > maxSparseRank:
@@ -162,6 +177,21 @@ func (s *sketch) appendSparse(dst []byte) (_ []byte, ok bool) {
 		}
 	}
 	return dst, true
+}
+
+// runLength returns how many registers from i on one run of the sparse encoding can hold.
+func (s *sketch) runLength(i int) int {
+	end, limit := i+1, min(i+maxValueRun, registers)
+	if s[i] == 0 {
+		limit = registers
+		for end+wordRegisters <= registers && binary.LittleEndian.Uint64(s[end:]) == 0 {
+			end += wordRegisters
+		}
+	}
+	for end < limit && s[end] == s[i] {
+		end++
+	}
+	return end - i
 }
 
 // describe lists the runs of the sparse encoding in the format of PFDEBUG DECODE.

@@ -24,7 +24,7 @@ func TestEstimateAccuracy(t *testing.T) {
 func TestEncodingRoundTrip(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, set := range []int{0, 1, 5, 500, registers} {
-		var s, again sketch
+		var s sketch
 		for range set {
 			s[r.IntN(registers)] = byte(1 + r.IntN(maxSparseRank))
 		}
@@ -32,8 +32,40 @@ func TestEncodingRoundTrip(t *testing.T) {
 			value := s.appendTo(nil, allowSparse)
 			require.True(t, isHLL(value))
 			require.Equal(t, allowSparse && set < registers, value[4] == sparse)
-			require.True(t, again.decode(value))
+			var again sketch
+			require.True(t, again.merge(value))
 			require.Equal(t, s, again)
+		}
+	}
+}
+
+func TestWordsAgreeWithSingleRegisters(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	var merged, other, want sketch
+	var histogram [rankBits + 2]int
+	for i := range merged {
+		merged[i], other[i] = byte(r.IntN(1<<registerBits)), byte(r.IntN(1<<registerBits))
+		want[i] = max(merged[i], other[i])
+		histogram[min(want[i], rankBits+1)]++
+	}
+	value := other.appendTo(nil, false)
+	for i, rank := range other {
+		require.Equal(t, rank, rankAt(value[headerBytes:], i))
+	}
+	require.True(t, merged.merge(value))
+	require.Equal(t, want, merged)
+	require.Equal(t, histogram, merged.histogram())
+}
+
+func TestEstimateIsRememberedForItsValueOnly(t *testing.T) {
+	var s sketch
+	for n := range 2 * len(recentEstimates) {
+		s[n] = 1
+		value := s.appendTo(nil, false)
+		for range 2 {
+			estimate, ok := estimateOf(value)
+			require.True(t, ok)
+			require.Equal(t, s.estimate(), estimate)
 		}
 	}
 }
@@ -44,10 +76,10 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte("HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x7f"))
 	f.Fuzz(func(t *testing.T, value []byte) {
 		var s, again sketch
-		if !isHLL(value) || !s.decode(value) {
+		if !isHLL(value) || !s.merge(value) {
 			return
 		}
-		require.True(t, again.decode(s.appendTo(nil, true)))
+		require.True(t, again.merge(s.appendTo(nil, true)))
 		require.Equal(t, s, again)
 	})
 }

@@ -25,20 +25,54 @@ func rankOf(element []byte) (register int, rank byte) {
 	return int(h % registers), byte(bits.TrailingZeros64(h>>indexBits|1<<rankBits)) + 1
 }
 
-// merge sets each register to the maximum of s and other.
-func (s *sketch) merge(other *sketch) {
-	for i, rank := range other {
-		s[i] = max(s[i], rank)
+// A word is eight registers, which one instruction can handle at once.
+const (
+	wordRegisters = 8
+	words         = registers / wordRegisters
+)
+
+func (s *sketch) word(i int) uint64 { return binary.LittleEndian.Uint64(s[i*wordRegisters:]) }
+
+func (s *sketch) setWord(i int, w uint64) { binary.LittleEndian.PutUint64(s[i*wordRegisters:], w) }
+
+// maxBytes returns the larger of each pair of bytes, which must be below 128.
+func maxBytes(a, b uint64) uint64 {
+	const topBits = 0x8080808080808080
+	notLess := ((a | topBits) - b) & topBits
+	mask := notLess - notLess>>7
+	return a&mask | b&^mask
+}
+
+// histogram returns the number of registers of each rank.
+func (s *sketch) histogram() (histogram [rankBits + 2]int) {
+	// Neighbors often have the same rank. With a single counter for them, each increment would wait for the one before.
+	var counts [4][256]uint16
+	for i := range words {
+		w := s.word(i)
+		if w == 0 {
+			histogram[0] += wordRegisters
+			continue
+		}
+		for range 2 {
+			counts[0][byte(w)]++
+			counts[1][byte(w>>8)]++
+			counts[2][byte(w>>16)]++
+			counts[3][byte(w>>24)]++
+			w >>= 32
+		}
 	}
+	for i := range counts {
+		for rank, n := range counts[i][:1<<registerBits] {
+			histogram[min(rank, rankBits+1)] += int(n)
+		}
+	}
+	return histogram
 }
 
 // estimate returns the approximate number of distinct elements. It uses Otmar Ertl's estimator, which needs no bias
 // correction for small or large cardinalities (arXiv:1702.01284, algorithm 6).
 func (s *sketch) estimate() uint64 {
-	var histogram [rankBits + 2]int // number of registers per rank
-	for _, rank := range s {
-		histogram[min(rank, rankBits+1)]++
-	}
+	histogram := s.histogram()
 	const m = float64(registers)
 	z := m * tau((m-float64(histogram[rankBits+1]))/m)
 	for rank := rankBits; rank >= 1; rank-- {

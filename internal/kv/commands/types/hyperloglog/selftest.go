@@ -22,7 +22,7 @@ func SelfTest() error {
 		}
 		for _, allowSparse := range []bool{true, false} {
 			var read sketch
-			if !read.decode(s.appendTo(nil, allowSparse)) || read != s {
+			if !read.merge(s.appendTo(nil, allowSparse)) || read != s {
 				return fmt.Errorf("a counter of %d elements is not read as it was written", n)
 			}
 		}
