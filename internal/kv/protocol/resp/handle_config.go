@@ -78,16 +78,14 @@ const maxSlowlogLength = 100_000
 
 // CONFIG GET pattern [pattern ...]
 func configGet(c *conn, args [][]byte, r *command.Reply) {
-	var found []Setting
 	database := c.currentDatabase()
-	for _, s := range c.settings() {
-		for _, pattern := range args[2:] {
-			if command.GlobMatch(bytes.ToLower(pattern), []byte(s.Name)) {
-				found = append(found, s)
-				break
-			}
-		}
+	patterns := make([][]byte, len(args)-2)
+	for i, pattern := range args[2:] {
+		patterns[i] = bytes.ToLower(pattern)
 	}
+	found := c.settings(func(name string) bool {
+		return slices.ContainsFunc(patterns, func(pattern []byte) bool { return command.GlobMatch(pattern, []byte(name)) })
+	})
 	fromLeader := func(r *command.Reply) {
 		c.server.readShared(found, database)
 		addSettings(found, r)
@@ -115,7 +113,11 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 	}
 	s := c.server
 	current := map[string]string{}
-	for _, o := range c.settings() {
+	isNeeded := func(name string) bool {
+		isName := func(arg []byte) bool { return strings.EqualFold(string(arg), name) }
+		return name == eviction.DatabasesSetting || slices.ContainsFunc(args[2:], isName)
+	}
+	for _, o := range c.settings(isNeeded) {
 		current[o.Name] = o.Value
 	}
 	seen := map[string]bool{}

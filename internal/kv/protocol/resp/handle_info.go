@@ -19,8 +19,11 @@ var notByDefault = []string{"commandstats", "latencystats", "search"}
 // needKeyspace lists the sections that require key counts from the leaders.
 var needKeyspace = []string{"Stats", "Keyspace", "Ringkv"}
 
-// needBackend lists the sections with fields from the backend, which may block behind a slow command.
-var needBackend = append([]string{"Memory", "Persistence", "Search", "Tiering"}, needKeyspace...)
+// fromBackend lists the sections of Backend.Info.
+var fromBackend = []string{"Memory", "Persistence", "Search", "Ringkv", "Tiering"}
+
+// needBackend lists the sections that may block behind a slow command.
+var needBackend = slices.Concat(fromBackend, needKeyspace)
 
 // infoRequest is the set of sections that a client requested.
 type infoRequest struct {
@@ -47,8 +50,8 @@ func parseInfo(args [][]byte) infoRequest {
 }
 
 func (r infoRequest) has(section string) bool {
-	name := strings.ToLower(section)
-	return r.everything || r.defaults && !slices.Contains(notByDefault, name) || slices.Contains(r.names, name)
+	isSection := func(name string) bool { return strings.EqualFold(name, section) }
+	return r.everything || (r.defaults && !slices.ContainsFunc(notByDefault, isSection)) || slices.ContainsFunc(r.names, isSection)
 }
 
 // INFO [section ...]
@@ -97,38 +100,69 @@ func formatInfo(request infoRequest, sections []InfoSection) string {
 		}
 		b.WriteString("# " + s.Name + "\r\n")
 		for _, f := range s.Fields {
-			b.WriteString(f.Name + ":" + f.Value + "\r\n")
+			b.WriteString(f.Name)
+			b.WriteByte(':')
+			b.WriteString(f.Value)
+			b.WriteString("\r\n")
 		}
 	}
 	return b.String()
 }
 
-// infoSections merges the server's sections, the backend's, and the placeholders for Redis features that ringkv lacks.
-// If a field occurs twice, the first value wins.
-func (c *conn) infoSections(request infoRequest, keys *keyspace) []InfoSection {
-	s := c.server
-	var all []InfoSection
-	if slices.ContainsFunc(needBackend, request.has) {
-		s.collectLookups(true)
-		policy := InfoField{"maxmemory_policy", s.policyOf(request.database, s.options.Backend.Setting)}
-		all = append(s.options.Backend.Info(), InfoSection{"Memory", []InfoField{policy}})
-	}
-	db, expired, age := keys.infoFields()
-	all = slices.Concat([]InfoSection{
-		s.serverInfo(c), s.clientsInfo(), s.statsInfo(expired), s.slowlog.info(), c.replicationInfo(), cpuInfo(), s.modulesInfo(),
-		s.commandInfo(), s.errorInfo(), s.latencyInfo(), c.clusterInfo(), {"Keyspace", db},
-		{"Ringkv", []InfoField{numberField(keyspaceAgeField, age)}},
-	}, all, []InfoSection{s.memoryInfo(all), {"Stats", []InfoField{numberField("evicted_keys", s.evictedKeys())}}}, placeholderSections)
+// ownSections builds the sections that need nothing but the connection.
+var ownSections = map[string]func(c *conn) InfoSection{
+	"Server":       func(c *conn) InfoSection { return c.server.serverInfo(c) },
+	"Clients":      func(c *conn) InfoSection { return c.server.clientsInfo() },
+	"Replication":  (*conn).replicationInfo,
+	"CPU":          func(*conn) InfoSection { return cpuInfo() },
+	"Modules":      func(c *conn) InfoSection { return c.server.modulesInfo() },
+	"Commandstats": func(c *conn) InfoSection { return c.server.commandInfo() },
+	"Errorstats":   func(c *conn) InfoSection { return c.server.errorInfo() },
+	"Latencystats": func(c *conn) InfoSection { return c.server.latencyInfo() },
+	"Cluster":      (*conn).clusterInfo,
+}
 
+// infoParts returns the server's fields, the backend's, and the placeholders for Redis features that ringkv lacks. It computes only what
+// the request needs, but may return more.
+func (c *conn) infoParts(request infoRequest, keys *keyspace) (parts []InfoSection) {
+	s := c.server
+	for name, build := range ownSections {
+		if request.has(name) {
+			parts = append(parts, build(c))
+		}
+	}
+	databases, expired, age := keys.infoFields()
+	parts = append(parts, InfoSection{"Keyspace", databases}, InfoSection{"Ringkv", []InfoField{numberField(keyspaceAgeField, age)}})
+	if request.has("Stats") {
+		s.collectLookups(true)
+		evicted := InfoSection{"Stats", []InfoField{numberField("evicted_keys", s.evictedKeys())}}
+		parts = append(parts, s.statsInfo(expired), s.slowlog.info(), evicted)
+	}
+	if slices.ContainsFunc(fromBackend, request.has) {
+		parts = append(parts, s.options.Backend.Info()...)
+	}
+	if request.has("Memory") {
+		policy := InfoField{"maxmemory_policy", s.policyOf(request.database, s.options.Backend.Setting)}
+		parts = append(parts, InfoSection{"Memory", []InfoField{policy}}, s.memoryInfo(parts))
+	}
+	return append(parts, placeholderSections...)
+}
+
+// infoSections returns the requested sections. If several parts have a field, the first value wins.
+func (c *conn) infoSections(request infoRequest, keys *keyspace) []InfoSection {
 	var out []InfoSection
-	for _, part := range all {
+	for _, part := range c.infoParts(request, keys) {
+		if !request.has(part.Name) {
+			continue
+		}
 		i := slices.IndexFunc(out, func(o InfoSection) bool { return strings.EqualFold(o.Name, part.Name) })
 		if i < 0 {
 			out = append(out, InfoSection{Name: part.Name})
 			i = len(out) - 1
 		}
+		earlier := out[i].Fields
 		for _, f := range part.Fields {
-			if f.Name == moduleField || !slices.ContainsFunc(out[i].Fields, func(o InfoField) bool { return o.Name == f.Name }) {
+			if !slices.ContainsFunc(earlier, func(o InfoField) bool { return o.Name == f.Name }) {
 				out[i].Fields = append(out[i].Fields, f)
 			}
 		}

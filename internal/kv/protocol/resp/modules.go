@@ -57,14 +57,11 @@ func moduleList(_ *conn, _ [][]byte, r *command.Reply) {
 	}
 }
 
-// moduleField is the only field that INFO repeats.
-const moduleField = "module"
-
 func (s *Server) modulesInfo() InfoSection {
 	section := InfoSection{Name: "Modules"}
 	for _, m := range builtInModules {
 		value := fmt.Sprintf("name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.name, m.version)
-		section.Fields = append(section.Fields, InfoField{moduleField, value})
+		section.Fields = append(section.Fields, InfoField{"module", value})
 	}
 	return section
 }

@@ -245,6 +245,9 @@ func (c *CommandStats) Quantile(q float64) time.Duration {
 func (s *stats) commandStats(refused bool) []CommandStats {
 	var out []CommandStats
 	for id := range catalog.Commands.NumSpecs() {
+		if !s.hasSeen(id) {
+			continue
+		}
 		c := CommandStats{Spec: catalog.Commands.ByID(id), Latency: make([]uint64, latencyBuckets)}
 		for i := range s.shards {
 			h := &s.shards[i].commands[id]
@@ -261,6 +264,17 @@ func (s *stats) commandStats(refused bool) []CommandStats {
 		}
 	}
 	return out
+}
+
+// hasSeen reports whether a command has been executed or refused.
+func (s *stats) hasSeen(id int) bool {
+	for i := range s.shards {
+		c := &s.shards[i].commands[id]
+		if c.calls.Load() > 0 || c.refused.Load() > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // reset clears the counters that CONFIG RESETSTAT covers.
