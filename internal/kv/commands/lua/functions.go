@@ -52,23 +52,47 @@ func (m *Machine) Functions(p *Program) ([]Function, error) {
 	return functions, nil
 }
 
-// CallFunction is like Run for a function of a library. The library's top-level code runs again for each call, so that
-// its variables are the same on every replica.
+// CallFunction is like Run for a function of a library. Each call finds the library's variables as its top-level code leaves them, and is
+// charged for that code.
 func (m *Machine) CallFunction(p *Program, name string, env *Env, reply *command.Reply) *Stopped {
-	return m.run(p.dialect, env, reply, func(L *vm.LState) {
-		m.registerAll(L, p)
-		for _, r := range m.registered {
-			if strings.EqualFold(r.Name, name) {
-				L.Push(r.callback)
-				L.Push(m.list(L, env.Keys))
-				L.Push(m.list(L, env.Args))
-				L.Call(2, 1)
-				m.writeReply(L, L.Get(-1), reply)
-				return
-			}
-		}
-		failReply(L, "Function not found")
+	var prepared *preparedFunction
+	stopped := m.run(p.dialect, env, reply, func(L *vm.LState) {
+		var callback *vm.LFunction
+		callback, prepared = m.findFunction(L, p, name)
+		L.Push(callback)
+		L.Push(m.list(L, env.Keys))
+		L.Push(m.list(L, env.Args))
+		L.Call(2, 1)
+		m.writeReply(L, L.Get(-1), reply)
 	})
+	if prepared != nil {
+		prepared.reset()
+	}
+	return stopped
+}
+
+// findFunction returns a function of a library. Unless prepared is nil, the machine keeps it, so it must be reset after the call.
+func (m *Machine) findFunction(L *vm.LState, p *Program, name string) (callback *vm.LFunction, prepared *preparedFunction) {
+	prepared = m.prepared.get(p, name)
+	if prepared != nil && m.meter.repeat(prepared.usage) {
+		return prepared.callback, prepared
+	}
+	before := m.meter
+	m.registerAll(L, p)
+	i, ok := m.registeredAt[strings.ToLower(name)]
+	if !ok {
+		failReply(L, "Function not found")
+	}
+	callback = m.registered[i].callback
+	used, ok := m.meter.usageSince(&before)
+	if !ok || prepared != nil {
+		return callback, nil
+	}
+	prepared = m.prepare(callback, used)
+	if prepared != nil {
+		m.prepared.put(p, name, prepared)
+	}
+	return callback, prepared
 }
 
 // registerAll runs a library's top-level code to register its functions. Only the loading globals are visible
@@ -81,6 +105,7 @@ func (m *Machine) registerAll(L *vm.LState, p *Program) {
 	quiet := *env
 	quiet.Log = nil // already logged when the library was loaded
 	m.env, m.registering = &quiet, true
+	m.registeredAt = map[string]int{}
 	L.Push(m.function(L, p.main))
 	L.Call(0, 0)
 	m.env, m.registering = env, false
@@ -108,14 +133,14 @@ func (m *Machine) register(L *vm.LState) int {
 	default:
 		failReply(L, "wrong number of arguments to redis.register_function")
 	}
-	if !validName.MatchString(r.Name) {
+	if !isValidName(r.Name) {
 		failReply(L, errInvalidName.Error())
 	}
-	for _, other := range m.registered {
-		if strings.EqualFold(other.Name, r.Name) {
-			failReply(L, "Function already exists in the library")
-		}
+	name := strings.ToLower(r.Name)
+	if _, ok := m.registeredAt[name]; ok {
+		failReply(L, "Function already exists in the library")
 	}
+	m.registeredAt[name] = len(m.registered)
 	m.registered = append(m.registered, r)
 	return 0
 }

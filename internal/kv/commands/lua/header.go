@@ -2,7 +2,6 @@ package lua
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 )
 
@@ -46,7 +45,11 @@ func scriptHeader(text string) (Flags, int, error) {
 	return flags, end, nil
 }
 
-var validName = regexp.MustCompile(`^[a-zA-Z0-9_]+$`)
+func isValidName(name string) bool {
+	return name != "" && !strings.ContainsFunc(name, func(c rune) bool {
+		return c != '_' && (c < '0' || c > '9') && (c|0x20 < 'a' || c|0x20 > 'z')
+	})
+}
 
 var errInvalidName = redisErrorf("Library names can only contain letters, numbers, or underscores(_) and must be at least one " +
 	"character long")
@@ -77,7 +80,7 @@ func libraryHeader(text string) (name string, end int, err error) {
 	switch {
 	case !named:
 		return "", 0, redisErrorf("Library name was not given")
-	case !validName.MatchString(name):
+	case !isValidName(name):
 		return "", 0, errInvalidName
 	case !strings.EqualFold(words[0], "#!lua"):
 		return "", 0, redisErrorf("Engine '%s' not found", words[0][2:])

@@ -68,13 +68,15 @@ type Machine struct {
 
 	metatableProxies map[vm.LValue]*vm.LTable // by __index
 
-	coroutines  scheduler
-	random      uint64
-	json        jsonSettings
-	respVersion uint8 // protocol version of replies to redis.call
-	addresses   map[vm.LValue]int
-	registered  []registration
-	registering bool // redis.register_function is allowed
+	coroutines   scheduler
+	random       uint64
+	json         jsonSettings
+	respVersion  uint8 // protocol version of replies to redis.call
+	addresses    map[vm.LValue]int
+	registered   []registration
+	registeredAt map[string]int // indexes in registered, by lower-case name
+	registering  bool           // redis.register_function is allowed
+	prepared     preparedFunctions
 
 	body       func(L *vm.LState) // body of the current run
 	entry      *vm.LFunction
@@ -143,6 +145,7 @@ func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.LState)) er
 func (m *Machine) reset() {
 	m.env, m.body, m.registered, m.registering = nil, nil, nil, false
 	m.addresses, m.meter.budget = nil, nil
+	m.registeredAt = nil
 	m.coroutines.reset()
 	if len(m.stacks) == 0 || m.meter.stopped != nil {
 		m.stacks = nil
@@ -159,6 +162,7 @@ func (m *Machine) build() {
 		RegistrySize: initialRegisters, RegistryMaxSize: maxRegisters, RegistryGrowStep: initialRegisters,
 	})
 	m.meter.machine = m
+	m.prepared = preparedFunctions{}
 	L.SetContext(&m.meter)
 	L.Options.RegistrySize = 256 // for stacks created later
 	m.stacks = []*vm.LState{L}

@@ -56,6 +56,7 @@ type meter struct {
 	buffers   int64 // bytes in buffers under construction
 	measure   func() (bytes, steps int64)
 	stopped   *Stopped
+	checks    int // calls of checkLimits
 
 	budget    Budget // may be nil
 	reserved  int64  // bytes reserved from the budget
@@ -129,6 +130,7 @@ func (m *meter) chargeBytes(bytes int64) bool {
 
 // checkLimits is the slow path of the limit checks. It reports whether the script may continue and allocate more bytes.
 func (m *meter) checkLimits(more int64) bool {
+	m.checks++
 	if m.stopped != nil {
 		return false
 	}
@@ -152,6 +154,28 @@ func (m *meter) checkLimits(more int64) bool {
 		m.measureAt = m.steps + max(m.maxBytes-held, m.maxBytes/8)/bytesPerStep
 	}
 	m.checkAt = min(m.maxSteps, m.measureAt, m.reserveAt)
+	return true
+}
+
+// usage is what some code has added to a meter's steps, and by how much its strings have advanced the next checks.
+type usage struct{ steps, measureEarlier, reserveEarlier int64 }
+
+// usageSince returns false if a limit has been checked meanwhile, because the effect of that depends on the limits.
+func (m *meter) usageSince(before *meter) (_ usage, ok bool) {
+	return usage{m.steps - before.steps, before.measureAt - m.measureAt, before.reserveAt - m.reserveAt}, m.checks == before.checks
+}
+
+// repeat has the effect of running code with the given usage. If that would check a limit, it does nothing and returns false.
+func (m *meter) repeat(u usage) bool {
+	next := *m
+	next.steps += u.steps
+	next.measureAt -= u.measureEarlier
+	next.reserveAt -= u.reserveEarlier
+	next.checkAt = min(next.checkAt, next.measureAt, next.reserveAt)
+	if next.steps >= next.checkAt {
+		return false
+	}
+	*m = next
 	return true
 }
 

@@ -15,11 +15,12 @@ const MaxSource = 1 << 20
 
 // Program is a compiled script or library. It is immutable and may be shared between machines.
 type Program struct {
-	dialect Dialect
-	main    *vm.FunctionProto
-	name    string
-	flags   Flags
-	calls   *callAnalysis
+	dialect     Dialect
+	main        *vm.FunctionProto
+	name        string
+	flags       Flags
+	calls       *callAnalysis
+	sourceBytes int // of a library
 }
 
 // Dialect returns the dialect that the program was compiled for.
@@ -114,7 +115,7 @@ func (d Dialect) CompileLibrary(source []byte) (*Program, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ERR Error compiling function: %w", err)
 	}
-	return &Program{dialect: d, main: main, name: name, calls: calls}, nil
+	return &Program{dialect: d, main: main, name: name, calls: calls, sourceBytes: len(source)}, nil
 }
 
 // syntaxError formats a parser error as Lua does.
