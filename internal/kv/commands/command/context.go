@@ -103,6 +103,7 @@ type Context struct {
 	scanned uint32 // the partition named by the last cursor passed to Cursor
 
 	inline, needsOffload bool // see ShouldOffload
+	scripts              inlineScripts
 
 	// checkLocks is set while a read runs in a partition that has transaction locks. hitLock is set when the read
 	// encounters a key that it must wait for.
@@ -232,7 +233,8 @@ func (c *Context) ShouldOffload(elements int) bool {
 // ContextPool is a pool of contexts that lets reads run without allocating. The zero value is ready to use, and it is safe
 // for concurrent use.
 type ContextPool struct {
-	pool sync.Pool
+	pool    sync.Pool
+	scripts scriptHistory
 }
 
 // Read runs a read and writes the reply to c.Out without completing the call. now is in milliseconds since the Unix epoch.
@@ -249,6 +251,7 @@ func (p *ContextPool) Read(c *Call, st *store.Store, now int64, partition, parti
 	}
 	ctx.inline, ctx.needsOffload, ctx.isRead, ctx.noTouch = c.Inline, false, true, c.NoTouch
 	ctx.CountsLookups = true
+	ctx.scripts = inlineScripts{stepsLeft: maxInlineSteps, history: &p.scripts}
 	c.readLocked(ctx)
 	if c.NeedsOffload = ctx.needsOffload; ctx.needsOffload {
 		c.Out.Reset() // a transaction may have written part of its reply

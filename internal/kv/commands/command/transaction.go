@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"encoding/binary"
 	"iter"
 	"slices"
@@ -37,6 +38,8 @@ type Transaction struct {
 	inconclusive    bool
 	// OneSlot is set if all keys are in one slot, as they are for cluster clients.
 	OneSlot bool
+	// OnePartition is set if the cluster has only one. A script then hardly ever has to leave it, so a tentative transaction is worth trying.
+	OnePartition bool
 	// Tentative makes the transaction tentative, whatever its scripts may do. All commands must fit a transaction.
 	Tentative bool
 }
@@ -83,9 +86,9 @@ func (t *Transaction) Grow(size int) { t.commands = slices.Grow(t.commands, size
 // checked.
 func (t *Transaction) Add(spec *Spec, args [][]byte, proto uint8) {
 	t.flags |= spec.Flags
-	t.nodeCoordinated = t.nodeCoordinated || !spec.FitsTransaction() ||
-		!t.OneSlot && !t.Tentative && spec.AccessesUndeclared != nil && spec.AccessesUndeclared(spec, args)
-	t.inconclusive = t.inconclusive || (!t.OneSlot && spec.IsInconclusive(args))
+	mayLeave := !t.OneSlot && !t.Tentative && spec.AccessesUndeclared != nil && spec.AccessesUndeclared(spec, args)
+	t.nodeCoordinated = t.nodeCoordinated || !spec.FitsTransaction() || (mayLeave && !t.OnePartition)
+	t.inconclusive = t.inconclusive || mayLeave || (!t.OneSlot && spec.IsInconclusive(args))
 	t.specs = append(t.specs, spec)
 	t.commands = AppendToProgram(t.commands, args, proto)
 	for k := range spec.KeySpecs {
@@ -97,14 +100,29 @@ func (t *Transaction) Add(spec *Spec, args [][]byte, proto uint8) {
 }
 
 func (t *Transaction) addKey(key []byte) {
-	if _, ok := t.seen[string(key)]; ok {
+	if t.hasKey(key) {
 		return
+	}
+	if t.seen != nil {
+		t.seen[string(key)] = struct{}{}
+	}
+	t.keys = append(t.keys, append([]byte(nil), key...))
+}
+
+// hasKey reports whether a key has been added. It indexes the keys once they are too many to search.
+func (t *Transaction) hasKey(key []byte) bool {
+	const fewKeys = 16
+	if len(t.keys) < fewKeys {
+		return slices.ContainsFunc(t.keys, func(known []byte) bool { return bytes.Equal(known, key) })
 	}
 	if t.seen == nil {
 		t.seen = map[string]struct{}{}
+		for _, known := range t.keys {
+			t.seen[string(known)] = struct{}{}
+		}
 	}
-	t.seen[string(key)] = struct{}{}
-	t.keys = append(t.keys, append([]byte(nil), key...))
+	_, ok := t.seen[string(key)]
+	return ok
 }
 
 // Each calls f for each command in order. It stops and returns false as soon as f does.

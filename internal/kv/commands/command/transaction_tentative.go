@@ -6,8 +6,8 @@ import (
 )
 
 // A script in a single-partition database rarely leaves it, so its transaction goes to that partition unless the script's text shows
-// that it does. If the text is inconclusive, the transaction is tentative: the partition rolls it back as a whole if a script needs
-// another partition, and the client's node then runs it in a workspace, as it does for a script by itself.
+// that it does. If the text is inconclusive, or there is no other partition, the transaction is tentative: the partition rolls it back as a
+// whole if a script needs another one, and the client's node then runs it in a workspace, as it does for a script by itself.
 
 // tentativeSpecs holds the tentative variant of each command that executes a Transaction in one partition.
 var tentativeSpecs = map[*Spec]*Spec{

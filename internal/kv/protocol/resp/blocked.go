@@ -94,7 +94,8 @@ func (c *conn) unblockIfForbidden() {
 
 // hasBlockingCommand reports whether the current group is a blocking command.
 func (c *conn) hasBlockingCommand() bool {
-	return c.group.step.spec != nil && c.group.step.spec.Flags&command.Blocking != 0
+	spec := c.group.lastStep().spec
+	return spec != nil && spec.Flags&command.Blocking != 0
 }
 
 // maxUnblockWait bounds how long CLIENT UNBLOCK waits for the target's command to block, and then again for it to

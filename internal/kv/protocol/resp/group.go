@@ -32,9 +32,10 @@ type commandGroup struct {
 	remote               []*command.Call // calls for the backend
 	arguments            int             // of those calls
 	hasShare             bool            // see fairShare
-	step                 step            // set if the only remote call is a step
-	sealed               bool            // later commands must wait for this group
-	flushPushes          bool            // subscription confirmations or invalidations of the client's own writes must precede later replies
+	steps                []step          // in the order of their calls
+	finishedSteps        int
+	sealed               bool // later commands must wait for this group
+	flushPushes          bool // subscription confirmations or invalidations of the client's own writes must precede later replies
 	changesSubscriptions bool
 	ordering
 
@@ -68,7 +69,10 @@ func (g *commandGroup) maxOutput() int {
 func (c *conn) fillGroup() bool {
 	g := &c.group
 	clear(g.remote)
-	*g = commandGroup{remote: g.remote[:0], ordering: ordering{newest: g.newest[:0]}, next: g.next, nextArgs: g.nextArgs, err: g.err}
+	clear(g.steps)
+	*g = commandGroup{
+		remote: g.remote[:0], steps: g.steps[:0], ordering: ordering{newest: g.newest[:0]}, next: g.next, nextArgs: g.nextArgs, err: g.err,
+	}
 	if !c.refreshUser() {
 		return false
 	}
@@ -111,7 +115,7 @@ func (c *conn) fillGroup() bool {
 		logged, loggedArgs := c.asLoggedRead(spec, args)
 		switch {
 		case spec.Scope != command.Connection && c.conflicts(logged, loggedArgs),
-			spec.Scope == command.Connection && len(g.remote) > 0 && !mayRunAhead[spec.FullName],
+			spec.Scope == command.Connection && c.localConflicts(spec),
 			c.server.pause.active.Load() && c.isPaused(spec),
 			spec.MayBlock(args) && g.size > 0,
 			c.couldReorderMessages(spec, args),
@@ -127,7 +131,7 @@ func (c *conn) fillGroup() bool {
 // mayExtendGroup reports whether another command may join the group.
 func (c *conn) mayExtendGroup() bool {
 	g := &c.group
-	return g.size < c.window && !c.closing && g.err == nil && g.step.spec == nil && !g.sealed && (c.replyDelay == 0 || g.size == 0)
+	return g.size < c.window && !c.closing && g.err == nil && !g.sealed && (c.replyDelay == 0 || g.size == 0)
 }
 
 // resolve looks up and authorizes a command. On failure it sets c.rejection and returns nil.
@@ -186,17 +190,17 @@ func (c *conn) admit(spec *command.Spec, args [][]byte) {
 	g := &c.group
 	call := c.resetCall(g.size, spec, args)
 	g.size++
-	c.attachClient(call)
+	c.attachClient(call, nil)
 	g.remote, g.arguments = append(g.remote, call), g.arguments+len(args)
 	c.order(call)
 }
 
-// attachClient sets a call's client, routing options and reply mode.
-func (c *conn) attachClient(call *command.Call) {
+// attachClient sets a call's client, routing options and reply mode. track is as in step.
+func (c *conn) attachClient(call *command.Call, track func(*command.Call)) {
 	call.ReadAny, call.Cluster, call.Listener, call.Client = c.readAny, c.port.cluster &&
 		!isKeylessScriptCommand(call), c.port.audience, &c.client
 	call.NoTouch = c.attrs.noTouch
-	if track := c.group.step.track; track != nil {
+	if track != nil {
 		track(call)
 	} else if c.tracking != nil {
 		c.tracking.track(call)
@@ -271,7 +275,7 @@ func (c *conn) execute() bool {
 	}
 	c.submitted += len(g.remote)
 	last := g.remote[len(g.remote)-1].Spec
-	if g.step.spec == nil {
+	if g.lastStep().spec == nil {
 		shown := last
 		if last.Flags&command.Internal != 0 {
 			shown, _ = command.ClientCommand(last, g.remote[len(g.remote)-1].Args)
@@ -322,11 +326,7 @@ func (c *conn) collect() need {
 		if len(call.Out.Denials) > 0 {
 			c.recordScriptDenials(call)
 		}
-		if g.step.done != nil && call == g.remote[0] {
-			call.Spec = g.step.spec
-			g.step.done(&call.Out)
-			g.step.done = nil
-		}
+		g.finishStep(call)
 		if restoreOriginalCommand(call); call.Spec == objectFreqSpec {
 			c.server.raiseFrequency(call)
 		}

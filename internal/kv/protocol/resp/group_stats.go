@@ -14,8 +14,8 @@ func (c *conn) recordSlow(call *command.Call, elapsed time.Duration) {
 	s := c.server
 	if s.slowlog.isSlow(elapsed) {
 		args := call.Args
-		if spec := c.group.step.spec; spec == execSpec || spec == watchSpec {
-			args = [][]byte{[]byte(spec.Name)}
+		if call.Spec == execSpec || call.Spec == watchSpec {
+			args = [][]byte{[]byte(call.Spec.Name)}
 		}
 		s.slowlog.add(c, args, elapsed)
 	}

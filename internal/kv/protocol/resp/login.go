@@ -273,12 +273,14 @@ func (c *conn) recheckPermissions() {
 	if c.refreshUser(); c.users == before || c.unrestricted {
 		return
 	}
+	step := g.lastStep() // a delayed group has one command
 	g.remote = slices.DeleteFunc(g.remote, func(call *command.Call) bool {
-		if g.step.forbidden != nil {
-			if !g.step.forbidden() {
+		if step.forbidden != nil {
+			if !step.forbidden() {
 				return false
 			}
-			call.Spec, g.step.done = g.step.spec, nil
+			call.Spec = step.spec
+			g.finishedSteps++
 		} else if !c.deniesTranslated(call.Spec, call.Args) {
 			return false
 		}

@@ -21,7 +21,7 @@ func (c *conn) couldReorderMessages(spec *command.Spec, args [][]byte) bool {
 	case !g.published && len(g.remote) == 0:
 		return false
 	case spec == execSpec:
-		return true
+		return !c.isOrdinaryExec(spec)
 	case !c.mayPublish(spec, args):
 		return false
 	case g.published:
@@ -43,10 +43,7 @@ func (c *conn) mayPublish(spec *command.Spec, args [][]byte) bool {
 
 // inOnePartition reports whether all keys of two commands are in the same partition.
 func (s *Server) inOnePartition(first *command.Call, spec *command.Spec, args [][]byte) bool {
-	var slotMap *ring.SlotMap
-	if source, ok := s.options.Backend.(tracking.Source); ok {
-		slotMap = source.SlotMap()
-	}
+	slotMap := s.slotMap()
 	if slotMap == nil || slotMap.Partitions() == 1 {
 		return true
 	}
@@ -65,6 +62,19 @@ func (s *Server) inOnePartition(first *command.Call, spec *command.Spec, args []
 	return !spec.AnyKey(args, differs) && keys > ofFirst
 }
 
+// slotMap returns nil if the backend has none.
+func (s *Server) slotMap() *ring.SlotMap {
+	if source, ok := s.options.Backend.(tracking.Source); ok {
+		return source.SlotMap()
+	}
+	return nil
+}
+
+func (s *Server) hasOnePartition() bool {
+	slotMap := s.slotMap()
+	return slotMap != nil && slotMap.Ranges[0] == ring.AllSlots
+}
+
 // ownMessageGrace is how long a subscriber's messages wait for the reply to its own script.
 const ownMessageGrace = time.Second
 
@@ -78,7 +88,7 @@ func (c *conn) awaitsOwnMessages() bool {
 // partition can report a change before a transaction is complete in the others. Redis sends the reply first.
 func (c *conn) awaitsOwnWrite() bool {
 	g, p, t := &c.group, &c.pushes, c.tracking
-	mayWrite := g.writes || g.step.spec == execSpec
+	mayWrite := g.writes || g.lastStep().spec == execSpec
 	if t == nil || t.noLoop || t.redirect != 0 || !mayWrite || g.collected > 0 {
 		return false
 	}

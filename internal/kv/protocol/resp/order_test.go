@@ -31,11 +31,16 @@ func (b *recordingBackend) Submit(calls []*command.Call) {
 
 func TestReadsAndWritesOfAPipelineNeverRunConcurrently(t *testing.T) {
 	for pipeline, want := range map[string][]string{
-		"SET a 1|GET b":                        {"set among"},
-		"GET b|SET a 1":                        {"get", "set"},
-		"SET a 1|LRANGE l 0 -1|SET c 1":        {"set amongany set"},
-		"SET a 1|MGET b c|GET d|DEL a":         {"set", "mget get", "del"},
-		"DEL a" + strings.Repeat("|GET b", 18): {"del" + strings.Repeat(" among", maxLoggedReads), "get get"},
+		"SET a 1|GET b":                 {"set among"},
+		"GET b|SET a 1":                 {"get", "set"},
+		"SET a 1|LRANGE l 0 -1|SET c 1": {"set amongany set"},
+		"SET a 1|MGET b c|GET d|DEL a":  {"set", "mget get", "del"},
+		"MULTI|INCR a|GET b|EXEC|SET c 1|MULTI|DEL a|EXEC|GET a": {"exec set execfree among"},
+		"GET b|MULTI|INCR a|EXEC|MULTI|GET a|EXEC|SET c 1":       {"get", "exec", "execread", "set"},
+		"SET a 1|MULTI|INCR a|SELECT 1|EXEC|SET c 1":             {"set", "exec", "set"},
+		"SET a 1|MULTI|SORT l BY * STORE m|EXEC|SET c 1":         {"set", "execnamesmore", "set"},
+		"WATCH a|MULTI|INCR a|EXEC|MULTI|INCR a|EXEC|SET c 1":    {"watch", "exec", "exec set"},
+		"DEL a" + strings.Repeat("|GET b", 18):                   {"del" + strings.Repeat(" among", maxLoggedReads), "get get"},
 	} {
 		b := &recordingBackend{fakeBackend: newFakeBackend()}
 		_, address := startServer(t, b, Options{})

@@ -33,6 +33,9 @@ type transaction struct {
 	abortReason   string
 	listsKeys     bool // it has one of the keyListingCommands
 	pausedAsWrite bool // by CLIENT PAUSE WRITE
+	// isSpecial is set if a command does more than use the keys that it names. values counts those that may return stored values.
+	isSpecial bool
+	values    int
 	// searches is set if a command reads an index, and writes if one may write. A transaction cannot have both.
 	searches, writes bool
 	// user is the user against which the commands were authorized.
@@ -65,17 +68,6 @@ var (
 		"multi": true, "exec": true, "discard": true, "watch": true, "quit": true, "reset": true, "post": true, "host:": true,
 	}
 )
-
-// step is a server command that needs one backend call. The call forms a group of its own, and done derives the reply
-// from the backend's.
-type step struct {
-	spec *command.Spec // the command that the client sent
-	done func(r *command.Reply)
-	// forbidden, if set, rechecks permissions. It sets conn.rejection when it returns true.
-	forbidden func() bool
-	// track, if set, registers the call for client-side caching in place of conn.tracking.
-	track func(*command.Call)
-}
 
 // abortTransaction makes EXEC fail after a command was rejected. If the rejected command is EXEC itself, the
 // transaction is discarded immediately.
@@ -153,6 +145,10 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 		t.listsKeys = t.listsKeys || !entry.spec.HasKeys() && slices.Contains(keyListingCommands, entry.spec)
 	}
 	t.queue, t.pausedAsWrite = append(t.queue, entry), t.pausedAsWrite || c.isPausedAsWrite(spec)
+	t.isSpecial = t.isSpecial || !c.usesOnlyItsKeys(spec, args)
+	if !spec.IsWrite() || c.server.returnsValues[spec.ID] {
+		t.values++
+	}
 	c.queued.Store(int32(len(t.queue)))
 	c.queuedBytes.Store(int64(t.bytes))
 	r.Simple("QUEUED")
@@ -164,7 +160,7 @@ func multi(c *conn, _ [][]byte, r *command.Reply) {
 		r.Error("ERR MULTI calls can not be nested")
 		return
 	}
-	keyed := command.Transaction{OneSlot: c.port.cluster}
+	keyed := command.Transaction{OneSlot: c.port.cluster, OnePartition: c.server.hasOnePartition()}
 	c.multi = &transaction{proto: c.proto, database: c.currentDatabase(), user: c.user, keyed: keyed}
 	c.queued.Store(0)
 	r.OK()
@@ -242,16 +238,6 @@ func (c *conn) execNeedsBackend() bool {
 	return c.multi != nil && !c.multi.aborted && (c.multi.keyed.Len() > 0 || len(c.watched) > 0)
 }
 
-func (c *conn) submitStep(spec *command.Spec, args [][]byte, s step) {
-	g := &c.group
-	call := c.resetCall(g.size, spec, args)
-	g.size++
-	c.lastCommand.Store(s.spec)
-	g.remote = append(g.remote, call)
-	g.step = s
-	c.attachClient(call)
-}
-
 // beginWatch fetches the current state of the keys. A cluster client's watched keys must share a slot, so a previously
 // watched key is included for that check.
 func (c *conn) beginWatch(args [][]byte) {
@@ -303,7 +289,23 @@ func (c *conn) watch(w command.Watched) {
 	c.isWatching.Store(true)
 }
 
+// usesOnlyItsKeys reports whether a command needs nothing but the keys that it names.
+func (c *conn) usesOnlyItsKeys(spec *command.Spec, args [][]byte) bool {
+	return spec.FitsTransaction() && !spec.MayAccessUndeclared && !c.isBarrier(spec, args) && namesKeys(spec, args)
+}
+
+// isOrdinaryExec reports whether a command is an EXEC that can share a group, and so a log entry, with other writes. One with watched keys
+// follows a read of its client anyway. A large one holds memory that the next would count as its own.
+func (c *conn) isOrdinaryExec(spec *command.Spec) bool {
+	t := c.multi
+	if spec != execSpec || t == nil || !t.writes || t.isSpecial || t.aborted || t.user != c.user {
+		return false
+	}
+	return len(c.watched) == 0 && c.tracking == nil && c.requests.queue.Reserved() == 0
+}
+
 func (c *conn) beginExec() {
+	isOrdinary := c.isOrdinaryExec(execSpec)
 	c.multi.keyed.Tentative = c.multi.reach != scripts.OnlyKeys
 	spec, args := c.multi.keyed.Command(c.watched)
 	proto := c.proto
@@ -312,7 +314,7 @@ func (c *conn) beginExec() {
 	if slices.ContainsFunc(t.queue, changesTracking) {
 		track = func(call *command.Call) { c.trackTransaction(t, call) }
 	}
-	c.submitStep(spec, args, step{spec: execSpec, track: track, done: func(r *command.Reply) {
+	call := c.submitStep(spec, args, step{spec: execSpec, track: track, isOrdinary: isOrdinary, done: func(r *command.Reply) {
 		if elements, ok := command.Elements(r.Buf); ok && len(elements) == t.keyed.Len() {
 			c.buildExecReply(t, t.withoutHidden(elements), proto, r)
 			return
@@ -324,7 +326,8 @@ func (c *conn) beginExec() {
 			}
 		}
 	}, forbidden: func() bool { return c.deniesTransaction(t) }})
-	c.setNodeScope(c.group.remote[0], t.reach)
+	c.group.values += t.values
+	c.setNodeScope(call, t.reach)
 }
 
 // buildExecReply builds the EXEC reply from the replies to the keyed commands.

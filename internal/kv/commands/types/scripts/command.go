@@ -161,11 +161,11 @@ func MayRead(run *command.Spec, args [][]byte) bool {
 // mayCrossPartitions reports whether a script may need undeclared keys from other partitions.
 func mayCrossPartitions(run *command.Spec, args [][]byte) bool {
 	p, err := programs.script(dialectOf(args), args[textAt])
-	if err == nil && countsReceivers(p) {
+	if err == nil && countsReceivers(p.Program) {
 		return true
 	}
 	if rest := args[fixedArgs:]; len(rest) > 0 && ring.IsSinglePartition(rest[0]) {
-		return err == nil && (leavesDatabase(run.Table(), p) || reachesOtherDatabases(p)) // the database is entirely in this partition
+		return err == nil && (leavesDatabase(run.Table(), p.Program) || reachesOtherDatabases(p.Program)) // the database is entirely in this partition
 	}
 	return usesUndeclaredKeys(run, args)
 }
@@ -196,7 +196,7 @@ func reachesOtherDatabases(p *lua.Program) bool {
 // that it does not; a function, or a script whose text the call does not carry, may.
 func usesUndeclaredKeys(run *command.Spec, args [][]byte) bool {
 	p, err := programs.script(dialectOf(args), args[textAt])
-	if len(args[textAt]) == 0 || err == nil && leavesDatabase(run.Table(), p) {
+	if len(args[textAt]) == 0 || err == nil && leavesDatabase(run.Table(), p.Program) {
 		return true
 	}
 	return err == nil && !p.AllCalls(func(name string, areKeys []bool) bool {

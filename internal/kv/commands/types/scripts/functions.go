@@ -34,7 +34,8 @@ func findFunction(st *store.Store, d lua.Dialect, name string, r *command.Reply)
 			continue
 		}
 		if i := slices.IndexFunc(l.functions, func(f lua.Function) bool { return strings.EqualFold(f.Name, name) }); i >= 0 {
-			return program{Program: l.Program, flags: l.functions[i].Flags | lua.Declared, function: l.functions[i].Name}, true
+			f := &l.functions[i]
+			return program{Program: l.Program, flags: f.Flags | lua.Declared, function: f.Name, name: f.Name}, true
 		}
 	}
 	r.Error("ERR Function not found")

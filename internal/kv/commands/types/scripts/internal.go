@@ -76,7 +76,7 @@ var (
 	}
 	readCommand = &command.Spec{
 		Name: readName, Arity: -1 - countAt, Format: format, OptionFormat: formatOfCall, NodeChoosesOptions: true, Group: "scripting",
-		Flags: command.ReadOnly | command.Heavy | command.Internal, Scope: command.Key, KeySpecs: keysOfRun(command.KeyRO),
+		Flags: command.ReadOnly | command.Internal, Scope: command.Key, KeySpecs: keysOfRun(command.KeyRO),
 		Run: execute, ClientArgs: clientArgs,
 		LayoutHooks: command.LayoutHooks{ForLayout: forLayout},
 		CrossPartitionHooks: command.CrossPartitionHooks{

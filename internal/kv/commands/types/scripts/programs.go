@@ -9,7 +9,7 @@ import (
 // programCache caches compiled programs by dialect and source. Compilation depends on nothing else, so all partitions
 // share the cache.
 type programCache struct {
-	scripts   [dialects]generationalCache[*lua.Program]
+	scripts   [dialects]generationalCache[*script]
 	libraries [dialects]generationalCache[*library]
 	rules     generationalCache[*permissions]
 	machines  sync.Pool
@@ -21,15 +21,27 @@ const dialects = lua.Standard + 1
 const programCacheBytes = 16 << 20
 
 var programs = &programCache{
-	scripts:   [dialects]generationalCache[*lua.Program]{{limit: programCacheBytes}, {limit: programCacheBytes}},
+	scripts:   [dialects]generationalCache[*script]{{limit: programCacheBytes}, {limit: programCacheBytes}},
 	libraries: [dialects]generationalCache[*library]{{limit: programCacheBytes}, {limit: programCacheBytes}},
 	rules:     generationalCache[*permissions]{limit: 1 << 20},
 	machines:  sync.Pool{New: func() any { return lua.New() }},
 }
 
+// script is a compiled script.
+type script struct {
+	*lua.Program
+	digest string
+}
+
 // script returns the compiled script. The error text is suitable as a reply.
-func (p *programCache) script(d lua.Dialect, text []byte) (*lua.Program, error) {
-	return getOrBuild(&p.scripts[d], text, d.Compile)
+func (p *programCache) script(d lua.Dialect, text []byte) (*script, error) {
+	return getOrBuild(&p.scripts[d], text, func(text []byte) (*script, error) {
+		compiled, err := d.Compile(text)
+		if err != nil {
+			return nil, err
+		}
+		return &script{Program: compiled, digest: string(Digest(text))}, nil
+	})
 }
 
 // getOrBuild returns the cached value for text, building and caching it on a miss.

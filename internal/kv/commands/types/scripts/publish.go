@@ -51,7 +51,7 @@ func StoredMayCountReceivers(st *store.Store, args [][]byte) (mayCount, found bo
 		return false, false
 	}
 	p, err := programs.script(dialectOf(args), text)
-	return err == nil && mayCountReceivers(p, text, args), true
+	return err == nil && mayCountReceivers(p.Program, text, args), true
 }
 
 // PublishInPartitionOf returns a script call that executes publish, a PUBLISH or SPUBLISH command, in the partition of

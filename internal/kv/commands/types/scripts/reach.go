@@ -37,7 +37,7 @@ func ReachOf(run *command.Spec, args [][]byte, storedMayCount func(args [][]byte
 	if !known {
 		reach = UnknownReach
 	}
-	if mayCountReceivers(p, args[textAt], args) {
+	if mayCountReceivers(p.Program, args[textAt], args) {
 		reach = WholeNode
 	}
 	for _, name := range names {

@@ -1,7 +1,6 @@
 package scripts
 
 import (
-	"math"
 	"math/rand/v2"
 	"strings"
 
@@ -18,13 +17,11 @@ type program struct {
 	*lua.Program
 	flags    lua.Flags
 	function string // function name; empty for a script
+	name     string // the digest of a script, or the function name
 }
 
 // RINGKV.RUN command oom-error permissions name text numkeys [anchor] [key ...] [arg ...]
 func execute(c *command.Context, args [][]byte, r *command.Reply) {
-	if c.ShouldOffload(math.MaxInt) {
-		return
-	}
 	name, _ := clientCommand(args)
 	asked := string(name)
 	p, ok := findProgram(c, asked, args, r)
@@ -47,11 +44,14 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	x.readOnly = x.readOnly || string(args[0]) == readName
 	env := lua.Env{
-		Name: p.function, Keys: make([][]byte, len(keys)), Args: rest, Seed: seed(c, args), Steps: c.WorkLimit.BeginScript(),
+		Name: p.name, Keys: make([][]byte, len(keys)), Args: rest, Seed: seed(c, args), Steps: c.WorkLimit.BeginScript(),
 		Call: x.call, Allowed: x.allows,
 	}
 	if c.Store.Tiering.Loads() != nil {
 		env.Call = x.tryCall
+	}
+	if c.IsInline() && !limitInline(c, &env) {
+		return
 	}
 	env.Bytes, env.Budget = x.limits.memoryBytes(), r
 	if workspace, ok := c.Workspace.(lua.Budget); ok {
@@ -59,9 +59,6 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	for i, key := range keys {
 		_, env.Keys[i] = ring.ParseStoredKey(key)
-	}
-	if p.function == "" {
-		env.Name = string(nameOf(args))
 	}
 	c.SeedChoices(env.Seed)
 	batchFormat := c.Format
@@ -96,6 +93,7 @@ func (x *execution) run(p program, env *lua.Env, r *command.Reply) {
 		stopped = machine.CallFunction(p.Program, p.function, env, r)
 	}
 	c.CountSteps(machine.Steps())
+	c.EndScript(p.name, machine.Steps(), stopped != nil)
 	programs.machines.Put(machine)
 	r.ReleaseWork()
 	c.Database, c.SinglePartition, c.InScript, c.Partitions = database, whole, false, partitions
@@ -149,14 +147,6 @@ func seed(c *command.Context, args [][]byte) uint64 {
 	return rand.Uint64()
 }
 
-// nameOf returns the digest of a script.
-func nameOf(args [][]byte) []byte {
-	if len(args[nameAt]) > 0 {
-		return args[nameAt]
-	}
-	return Digest(args[textAt])
-}
-
 // findProgram returns the script or function to run. On failure it writes an error reply.
 func findProgram(c *command.Context, asked string, args [][]byte, r *command.Reply) (p program, ok bool) {
 	if isFunction(asked) {
@@ -169,12 +159,15 @@ func findProgram(c *command.Context, asked string, args [][]byte, r *command.Rep
 			return p, false
 		}
 	}
-	var err error
-	if p.Program, err = programs.script(dialectOf(args), text); err != nil {
+	s, err := programs.script(dialectOf(args), text)
+	if err != nil {
 		r.Error(err.Error())
 		return p, false
 	}
-	p.flags = p.Program.Flags()
+	p = program{Program: s.Program, flags: s.Flags(), name: s.digest}
+	if len(args[nameAt]) > 0 && string(args[nameAt]) != s.digest { // the empty script
+		p.name = string(args[nameAt])
+	}
 	if len(args[textAt]) > 0 && string(args[0]) == runName {
 		cacheEvalScript(c.Store, args[nameAt], text)
 	}
