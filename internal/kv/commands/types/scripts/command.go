@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -135,39 +134,26 @@ func declaresNoWrites(d lua.Dialect, text []byte) bool {
 // isProvablyReadOnly reports whether every command the script can call is statically known and only reads its keys.
 func isProvablyReadOnly(table *command.Table, d lua.Dialect, text []byte) bool {
 	p, err := programs.script(d, text)
-	if err != nil {
-		return false
-	}
-	names, known := p.Commands()
-	return known && !slices.ContainsFunc(names, func(name string) bool {
-		spec := table.Lookup([]byte(name))
-		return spec == nil || spec.Scope == command.Connection || spec.IsWrite() || !spec.HasKeys()
-	})
+	return err == nil && p.traitsIn(table).onlyReads
 }
 
 // MayRead reports whether a script may call a read-only command. It returns false only if the script's text proves that it does not.
 func MayRead(run *command.Spec, args [][]byte) bool {
 	p, err := programs.script(dialectOf(args), args[textAt])
-	if err != nil || len(args[textAt]) == 0 {
-		return true
-	}
-	names, known := p.Commands()
-	return !known || slices.ContainsFunc(names, func(name string) bool {
-		spec := run.Table().Lookup([]byte(name))
-		return spec != nil && (spec.Flags&command.ReadOnly != 0 || len(spec.Subcommands) > 0)
-	})
+	return err != nil || len(args[textAt]) == 0 || p.traitsIn(run.Table()).mayRead
 }
 
 // mayCrossPartitions reports whether a script may need undeclared keys from other partitions.
 func mayCrossPartitions(run *command.Spec, args [][]byte) bool {
 	p, err := programs.script(dialectOf(args), args[textAt])
-	if err == nil && countsReceivers(p.Program) {
-		return true
+	if err != nil {
+		return false
 	}
-	if rest := args[fixedArgs:]; len(rest) > 0 && ring.IsSinglePartition(rest[0]) {
-		return err == nil && (leavesDatabase(run.Table(), p.Program) || reachesOtherDatabases(p.Program)) // the database is entirely in this partition
+	t, rest := p.traitsIn(run.Table()), args[fixedArgs:]
+	if len(rest) > 0 && ring.IsSinglePartition(rest[0]) { // the database is entirely in this partition
+		return t.countsReceivers || t.leavesDatabase || t.reachesOtherDatabases
 	}
-	return usesUndeclaredKeys(run, args)
+	return t.countsReceivers || t.usesUndeclaredKeys || len(args[textAt]) == 0
 }
 
 // hidesCommands reports whether a script may call commands that the call's text does not name, as a function does.
@@ -183,34 +169,14 @@ func hidesCommands(args [][]byte) bool {
 	return !known
 }
 
-// reachesOtherDatabases reports whether a script's text names SELECT, FLUSHALL, SWAPDB, or COPY,
-// whose destination may be in another database.
-func reachesOtherDatabases(p *lua.Program) bool {
-	names, _ := p.Commands()
-	return slices.ContainsFunc(names, func(name string) bool {
-		return slices.Contains([]string{"select", "flushall", "swapdb", "copy"}, strings.ToLower(name))
-	})
-}
-
 // usesUndeclaredKeys reports whether a script may use keys outside KEYS. It returns false only if the script's text proves
 // that it does not; a function, or a script whose text the call does not carry, may.
 func usesUndeclaredKeys(run *command.Spec, args [][]byte) bool {
-	p, err := programs.script(dialectOf(args), args[textAt])
-	if len(args[textAt]) == 0 || err == nil && leavesDatabase(run.Table(), p.Program) {
+	if len(args[textAt]) == 0 {
 		return true
 	}
-	return err == nil && !p.AllCalls(func(name string, areKeys []bool) bool {
-		spec := run.Table().Lookup([]byte(name))
-		switch {
-		case spec == nil:
-			return true // unknown commands fail
-		case spec.Scope == command.Connection && len(spec.Subcommands) == 0:
-			return spec.Name != "select"
-		case len(spec.KeySpecs) == 1 && spec.FirstKey == 1 && spec.LastKey == 1 && spec.Name != "move":
-			return len(areKeys) > 0 && areKeys[0]
-		}
-		return spec.HasKeys() && !spec.MayAccessUndeclared && !slices.Contains(areKeys, false)
-	})
+	p, err := programs.script(dialectOf(args), args[textAt])
+	return err == nil && p.traitsIn(run.Table()).usesUndeclaredKeys
 }
 
 // clientArgs reconstructs the arguments that the client sent.

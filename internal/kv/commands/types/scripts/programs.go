@@ -2,6 +2,7 @@ package scripts
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/lua"
 )
@@ -31,6 +32,7 @@ var programs = &programCache{
 type script struct {
 	*lua.Program
 	digest string
+	traits atomic.Pointer[traits] // see traitsIn
 }
 
 // script returns the compiled script. The error text is suitable as a reply.
