@@ -87,7 +87,9 @@ func (t *Transaction) Grow(size int) { t.commands = slices.Grow(t.commands, size
 func (t *Transaction) Add(spec *Spec, args [][]byte, proto uint8) {
 	t.flags |= spec.Flags
 	mayLeave := !t.OneSlot && !t.Tentative && spec.AccessesUndeclared != nil && spec.AccessesUndeclared(spec, args)
-	t.nodeCoordinated = t.nodeCoordinated || !spec.FitsTransaction() || (mayLeave && !t.OnePartition)
+	// The partition may split before the transaction runs. Unlike SORT, a script then makes it start again.
+	isWorthTrying := t.OnePartition && spec.Group == "scripting"
+	t.nodeCoordinated = t.nodeCoordinated || !spec.FitsTransaction() || (mayLeave && !isWorthTrying)
 	t.inconclusive = t.inconclusive || mayLeave || (!t.OneSlot && spec.IsInconclusive(args))
 	t.specs = append(t.specs, spec)
 	t.commands = AppendToProgram(t.commands, args, proto)

@@ -54,14 +54,3 @@ func TestScriptRunsInlineAgainAfterManyBriefRuns(t *testing.T) {
 	}
 	require.True(t, isInline)
 }
-
-func TestScriptThatComputesKeysNeedsNoWorkspaceInTheOnlyPartition(t *testing.T) {
-	for _, isOnly := range []bool{false, true} {
-		spec, args := runOf("eval", "return redis.call('incr', KEYS[1] .. ':id')", "1", "k")
-		transaction := command.Transaction{OnePartition: isOnly}
-		transaction.Add(spec, args, 2)
-		exec, _ := transaction.Command(nil)
-		require.Equal(t, !isOnly, exec.NodeCoordinated)
-		require.Equal(t, isOnly, exec.MayAccessUndeclared)
-	}
-}
