@@ -29,7 +29,7 @@ func recordSize(keyLen, valueLen int, hasExpiryField bool) int {
 	return (n + 7) &^ 7
 }
 
-// needsExpiryField reports whether a record has expireAt. That of a long value always does, so that EXPIRE and PERSIST need not move it.
+// needsExpiryField reports whether a record has expireAt. With a long value it always does, so that EXPIRE and PERSIST need not move that.
 func needsExpiryField(valueLen int, expireAt int64) bool {
 	return expireAt != 0 || valueLen > largeRecord
 }

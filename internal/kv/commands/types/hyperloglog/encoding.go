@@ -46,7 +46,7 @@ func cachedEstimate(value []byte) (estimate uint64, current bool) {
 	return binary.LittleEndian.Uint64(value[8:]), value[headerBytes-1]&staleCacheBit == 0
 }
 
-// merge raises each register to that of an encoded HyperLogLog. It returns false if the encoding is corrupt.
+// merge raises each register to its rank in an encoded HyperLogLog. It returns false if the encoding is corrupt.
 func (s *sketch) merge(value []byte) bool {
 	body := value[headerBytes:]
 	if value[4] == dense {

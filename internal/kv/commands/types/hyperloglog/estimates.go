@@ -6,7 +6,7 @@ import (
 )
 
 // Redis keeps the estimate in the value's header, which PFCOUNT updates. Here only the log changes data, so the process remembers estimates
-// by a hash of the value. The seed is secret, so two values have the same hash with a probability of 2^-64, whoever chooses them.
+// by a hash of the value. The seed is secret, so no client can choose two values with the same hash.
 var (
 	recentEstimates [4096]atomic.Pointer[knownEstimate]
 	valueSeed       = maphash.MakeSeed()
