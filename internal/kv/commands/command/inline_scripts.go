@@ -1,10 +1,9 @@
 package command
 
 import (
+	"hash/fnv"
 	"math"
 	"sync/atomic"
-
-	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
 // Most read-only scripts take less time than starting a goroutine for them would. So they first run inline, with a low step limit, and
@@ -26,7 +25,10 @@ type inlineScripts struct {
 type scriptHistory [64]atomic.Int32
 
 func (h *scriptHistory) offloadsLeft(name string) *atomic.Int32 {
-	return &h[wyhash.Sum64([]byte(name), 0)%uint64(len(h))]
+	const enough = 16 // of a digest or a name
+	sum := fnv.New32a()
+	_, _ = sum.Write([]byte(name[max(len(name)-enough, 0):]))
+	return &h[sum.Sum32()%uint32(len(h))]
 }
 
 // IsInline reports whether the call must be brief; see Call.Inline.

@@ -56,7 +56,8 @@ func (s *Store) patchLarge(key []byte, length int, patches []Patch, version uint
 	hash := wyhash.Sum64(key, s.seed)
 	n, i, r := s.find(key, hash)
 	e := s.index.segments[n].slots[i]
-	l, before, size := e.location(), r.valueLen(), recordSize(len(key), length, r.hasExpiryField())
+	l, before := e.location(), r.valueLen()
+	size := recordSize(len(key), length, r.hasExpiryField())
 	if s.isPinned(l.chunk()) || size > cap(s.arena.chunks[l.chunk()].data) {
 		capacity := max(size, r.size())
 		if length > before {
