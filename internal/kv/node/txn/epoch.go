@@ -21,6 +21,7 @@ type epoch struct {
 	stalledPartitions []uint32 // when it was formed
 	isLocking         bool     // guarded by sequencer.mu
 	stepBeganAt       atomic.Int64
+	pace              *pace // of its sequencer
 
 	steps     *twophase.Epoch
 	layout    ring.LayoutChange
@@ -125,7 +126,7 @@ func (e *epoch) reply() {
 }
 
 func (e *epoch) isStalled(now int64) bool {
-	return now-e.stepBeganAt.Load() > stalledAfter.Nanoseconds()
+	return now-e.stepBeganAt.Load() > e.pace.stalledAfter().Nanoseconds()
 }
 
 // unanswered returns the partitions that the current step waits for.
@@ -140,7 +141,8 @@ func (e *epoch) requester() *requester {
 }
 
 func (e *epoch) round(from *requester, deadline int64, requests ...twophase.Request) []twophase.Result {
-	e.stepBeganAt.Store(e.svc.rt.Clock.Monotonic())
+	began := e.svc.rt.Clock.Monotonic()
+	e.stepBeganAt.Store(began)
 	e.mu.Lock()
 	for _, r := range requests {
 		e.awaited = append(e.awaited, r.Partition)
@@ -151,7 +153,11 @@ func (e *epoch) round(from *requester, deadline int64, requests ...twophase.Requ
 		defer e.mu.Unlock()
 		e.awaited = slices.DeleteFunc(e.awaited, func(p uint32) bool { return p == r.Partition })
 	}
-	return e.exchange(from, deadline, requests...)
+	results := e.exchange(from, deadline, requests...)
+	if len(results) > 0 && !e.waits() && !slices.ContainsFunc(results, twophase.Result.HasFailed) {
+		e.pace.observe(e.svc.since(began))
+	}
+	return results
 }
 
 // deadline gives a step half the time that the youngest call has left. If a partition does not answer, the calls that do not use it can

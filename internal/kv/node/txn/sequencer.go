@@ -3,7 +3,6 @@ package txn
 import (
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/batch"
@@ -19,8 +18,6 @@ const (
 	maxOverlap = 2
 	// A call commits only if it has a commitShare-th of its timeout left, so that its outcome is known in time.
 	commitShare = 9
-	// stalledAfter is how long a step of an epoch holds back other epochs.
-	stalledAfter = 300 * time.Millisecond
 )
 
 // submission is a SubmitRequest at the sequencer. All its calls join the same epoch.
@@ -50,7 +47,8 @@ type submission struct {
 // The submissions that arrive while an epoch takes its locks form the next one, which overlaps with the earlier ones. A submission that has
 // a key in common with one of those waits until that is done, and so do later ones with its keys. It is safe for concurrent use.
 type sequencer struct {
-	svc *Service
+	svc  *Service
+	pace pace
 
 	mu          sync.Mutex
 	queue       []*submission
@@ -137,7 +135,7 @@ func (q *sequencer) next(now int64) *epoch {
 	if len(q.queue) == 0 || isBusy && q.queuedBytes < maxEpochBytes {
 		return nil
 	}
-	e := &epoch{stalledPartitions: q.stalledPartitions(now), isLocking: true}
+	e := &epoch{pace: &q.pace, stalledPartitions: q.stalledPartitions(now), isLocking: true}
 	for _, s := range q.queue {
 		s.isStalled = e.stalledPartitions != nil && !slices.ContainsFunc(s.calls, e.avoidsStalls)
 		s.isBlocked = !s.isStalled && s.mustWait(e, now)

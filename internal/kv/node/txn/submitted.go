@@ -71,7 +71,7 @@ func (s *submitted) OnLost(peer.Call) { s.resolve() }
 // isDoubted reports whether the sequencer is late, and has lost its partition. It can take longer to notice that a connection has failed.
 func (s *submitted) isDoubted(now int64) bool {
 	leader := s.outbox.svc.router.Leader(s.primary)
-	return now-s.sentAt > stalledAfter.Nanoseconds() && leader != "" && leader != s.sequencer
+	return now-s.sentAt > minStall.Nanoseconds() && leader != "" && leader != s.sequencer
 }
 
 // resolve asks the primary for the receipt. If it has none, it records that it will not commit the submission.
