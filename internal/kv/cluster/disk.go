@@ -29,6 +29,9 @@ type DiskStatus struct {
 	StalledMillis int64 `json:"stalledMillis,omitempty"`
 }
 
+// Condition returns the worse of the conditions of the node's disk and its CPU time.
+func (s *NodeStatus) Condition() DiskCondition { return max(s.Disk.Condition, s.CPUCondition) }
+
 // These keep a hiccup, or a burst of writes, from counting as a fault.
 const hangGrace, sicknessGrace = 2 * time.Second, 10 * time.Second
 

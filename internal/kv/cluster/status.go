@@ -62,6 +62,8 @@ type NodeStatus struct {
 	Disk DiskStatus `json:"disk,omitzero"`
 	// CPUWaitMillis is how long the process has typically waited for a CPU in the last ten seconds.
 	CPUWaitMillis int64 `json:"cpuWaitMillis,omitempty"`
+	// CPUCondition rates the process's CPU time on the scale of disks.
+	CPUCondition DiskCondition `json:"cpuCondition,omitempty"`
 	// Draining is true from a call of Drain until the process exits. The node transfers its leaderships and accepts no
 	// new ones.
 	Draining bool `json:"draining,omitempty"`

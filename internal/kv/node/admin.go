@@ -45,6 +45,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	usage := n.log.Usage()
 	s.DiskTotal, s.DiskFree, s.LogBytes = usage.Total, usage.Free, uint64(usage.Log)
 	s.Disk, s.CPUWaitMillis = n.disks.Status(), n.cpuWait.Wait().Milliseconds()
+	s.CPUCondition = n.cpuWait.Condition(n.clock.Monotonic())
 	storage := n.admission.ledger.Storage(n.clock.Monotonic())
 	s.DiskData, s.DiskDataLimit = uint64(storage.Used), uint64(max(storage.Limit, 0))
 	if advice := n.diskProblem(); advice != "" {

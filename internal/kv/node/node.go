@@ -121,7 +121,8 @@ type Options struct {
 	// Shards is the number of shards. The default is one per two CPUs, which leaves the rest for connections, the log
 	// and peers.
 	Shards int
-	// CPUTime returns the CPU time that the process has used. Without it, partitions are not split for their load.
+	// CPUTime returns the CPU time that the process has used. Without it, partitions are not split for their load, and the node
+	// does not notice that it is starved.
 	CPUTime func() time.Duration
 	// TransferBlockBytes is the size of the blocks in which a transaction sends a larger value to another partition. The default is
 	// 256 KiB.
@@ -232,7 +233,7 @@ func (n *Node) HasPeers() bool {
 func (n *Node) replica(p uint32) *replica.Replica { return n.replicas.Get(p) }
 
 func (n *Node) run() {
-	n.cpuWait.Start(n.rt)
+	n.cpuWait.Start(n.rt, n.opts.CPUTime)
 	if n.opts.Driver != nil {
 		n.startDriven()
 		return

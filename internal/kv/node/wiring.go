@@ -36,7 +36,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	n.peers = &peerSet{rt: n.rt, transport: n.transport, mux: n.mux, departed: map[cluster.NodeID]departedPeer{}}
 	n.mux.HandleNotice(peer.CapacityReport, n.admission.receive)
 	n.stalls = stall.NewTracker(n.rt, n.mux, n.notifyMembers)
-	n.disks = diskwatch.New(n.rt, n.mux, n.log, &n.diskReads)
+	n.disks = diskwatch.New(n.rt, n.mux, n.log, &n.diskReads, &n.cpuWait)
 	n.keyStats, n.cpuLoad = keystats.New(), cpuload.New(n.opts.Shards, runtime.GOMAXPROCS(0), n.opts.CPUTime)
 	n.router = router.New(router.Config{
 		Runtime: n.rt, Mux: n.mux, Replicas: n.replicas, Budget: n.budget, Stalls: n.stalls, KeyStats: n.keyStats,

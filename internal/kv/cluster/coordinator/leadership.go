@@ -98,7 +98,7 @@ func (p *planner) isStable() bool {
 		if n == nil || !n.active() || n.status.Draining || n.slot.WarmingUp || n.status.Revision != p.m.Revision {
 			return false
 		}
-		if n.status.Disk.Condition != cluster.DiskFine {
+		if n.status.Condition() != cluster.DiskFine {
 			return false
 		}
 		up := p.in.Observation[n.slot.Name].UpSince

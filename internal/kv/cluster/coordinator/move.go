@@ -365,10 +365,10 @@ func (mv *move) unsafeToRemove(old cluster.Replica, voters []cluster.Replica) st
 	return ""
 }
 
-// isBetterLeader prefers the node with the better disk, and then the one that leads fewer partitions.
+// isBetterLeader prefers the node in the better condition, and then the one that leads fewer partitions.
 func (mv *move) isBetterLeader(a, b cluster.NodeID) bool {
-	byDisk := cmp.Compare(mv.p.nodes[a].status.Disk.Condition, mv.p.nodes[b].status.Disk.Condition)
-	return cmp.Or(byDisk, cmp.Compare(mv.p.leaderCount(a), mv.p.leaderCount(b))) < 0
+	byCondition := cmp.Compare(mv.p.nodes[a].status.Condition(), mv.p.nodes[b].status.Condition())
+	return cmp.Or(byCondition, cmp.Compare(mv.p.leaderCount(a), mv.p.leaderCount(b))) < 0
 }
 
 // transferLeadership transfers leadership to the best of the eligible remaining voters. It reports whether there is one.

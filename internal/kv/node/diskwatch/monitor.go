@@ -29,6 +29,11 @@ type Log interface {
 	Append(...*wal.Write)
 }
 
+// CPU rates the CPU time that the node gets.
+type CPU interface {
+	Condition(now int64) cluster.DiskCondition
+}
+
 // Monitor knows the condition of this node's disk and its peers' disks. It is safe for concurrent use.
 type Monitor struct {
 	service.Base
@@ -36,9 +41,11 @@ type Monitor struct {
 	mux   *peer.Mux
 	log   Log
 	reads *Reads
+	cpu   CPU
 
 	mu     sync.Mutex
 	status cluster.DiskStatus        // guarded by mu
+	own    cluster.DiskCondition     // see Condition; guarded by mu
 	peers  map[cluster.NodeID]report // guarded by mu
 
 	// The following fields are owned by Tick. Durations are times at which running had that value.
@@ -58,8 +65,8 @@ type report struct {
 }
 
 // New returns a Monitor, and registers its notice with the Mux.
-func New(rt *service.Runtime, mux *peer.Mux, log Log, reads *Reads) *Monitor {
-	m := &Monitor{rt: rt, mux: mux, log: log, reads: reads, peers: map[cluster.NodeID]report{}}
+func New(rt *service.Runtime, mux *peer.Mux, log Log, reads *Reads, cpu CPU) *Monitor {
+	m := &Monitor{rt: rt, mux: mux, log: log, reads: reads, cpu: cpu, peers: map[cluster.NodeID]report{}}
 	mux.HandleNotice(peer.DiskReport, m.receive)
 	return m
 }
@@ -74,12 +81,13 @@ func (m *Monitor) Status() cluster.DiskStatus {
 // IsStalled reports whether this node's disk is stalled.
 func (m *Monitor) IsStalled() bool { return m.Status().Condition == cluster.DiskStalled }
 
-// Condition returns the condition of any node's disk. It is fine if the node has reported nothing else.
+// Condition returns how promptly any node stores entries, which is the worse of the conditions of its disk and its CPU time. It is fine
+// if the node has reported nothing else.
 func (m *Monitor) Condition(node cluster.NodeID) cluster.DiskCondition {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if node == m.rt.ID {
-		return m.status.Condition
+		return m.own
 	}
 	return m.peers[node].condition
 }
@@ -147,20 +155,21 @@ func (m *Monitor) hasLaggingPeer() bool {
 
 // publish makes a status known to this node and its peers.
 func (m *Monitor) publish(status cluster.DiskStatus, now int64) {
+	own := max(status.Condition, m.cpu.Condition(now))
 	m.mu.Lock()
-	before := m.status
-	m.status = status
+	before, ownBefore := m.status, m.own
+	m.status, m.own = status, own
 	for id, r := range m.peers {
 		if time.Duration(now-r.at) > reportTTL {
 			delete(m.peers, id)
 		}
 	}
 	m.mu.Unlock()
-	isDue := status.Condition != cluster.DiskFine && m.running-m.reportedAt >= reportInterval
-	if isDue || status.Condition != before.Condition {
+	isDue := own != cluster.DiskFine && m.running-m.reportedAt >= reportInterval
+	if isDue || own != ownBefore {
 		m.reportedAt = m.running
 		for _, id := range m.mux.Peers() {
-			m.mux.Notify(id, peer.DiskReport, []byte{byte(status.Condition)})
+			m.mux.Notify(id, peer.DiskReport, []byte{byte(own)})
 		}
 	}
 	switch {
@@ -168,6 +177,8 @@ func (m *Monitor) publish(status cluster.DiskStatus, now int64) {
 		m.rt.Logger.Warn("the disk is slow or does not respond: leaving leadership to nodes with faster disks")
 	case before.Condition.IsSick() && !status.Condition.IsSick():
 		m.rt.Logger.Info("the disk responds promptly again", "after", time.Duration(before.SickMillis)*time.Millisecond)
+	case own.IsSick() && !ownBefore.IsSick():
+		m.rt.Logger.Warn("the node gets less than a tenth of a CPU and needs more: leaving leadership to other nodes")
 	}
 }
 

@@ -19,7 +19,12 @@ type hungNode struct {
 	now    time.Duration
 	writes uint64
 	isFull bool
+	cpu    fixedCPU
 }
+
+type fixedCPU struct{ condition cluster.DiskCondition }
+
+func (c *fixedCPU) Condition(int64) cluster.DiskCondition { return c.condition }
 
 func (n *hungNode) Monotonic() int64       { return n.now.Nanoseconds() }
 func (n *hungNode) WallMillis() int64      { return n.now.Milliseconds() }
@@ -31,7 +36,7 @@ func newHungNode() *hungNode {
 	n, rt := new(hungNode), service.NewRuntime(nil)
 	rt.ID, rt.Clock = "self", n
 	rt.Logger = slog.New(slog.DiscardHandler)
-	n.Monitor = New(rt, peer.NewMux(nil, 0), n, new(Reads))
+	n.Monitor = New(rt, peer.NewMux(nil, 0), n, new(Reads), &n.cpu)
 	return n
 }
 
@@ -71,4 +76,12 @@ func TestDiskIsNotBlamedForAStoppedProcessOrAFullVolume(t *testing.T) {
 	n.isFull = true
 	n.Append()
 	require.Equal(t, cluster.DiskFine, n.run(time.Minute))
+}
+
+func TestStarvedNodeIsSickWithoutBlamingItsDisk(t *testing.T) {
+	n := newHungNode()
+	n.cpu.condition = cluster.DiskSlow
+	n.Tick(time.Second.Nanoseconds())
+	require.Equal(t, cluster.DiskSlow, n.Condition("self"))
+	require.Zero(t, n.Status())
 }

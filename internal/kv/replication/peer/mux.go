@@ -37,7 +37,7 @@ type Notice uint64
 //	LogUploaded     see backups/archive_uploads.go
 //	LogDelayed      see backups/archive_delays.go
 //	OriginClaim     see origin/notices.go
-//	DiskReport      one byte, the sender's cluster.DiskCondition
+//	DiskReport      one byte, the cluster.DiskCondition of the sender's disk or CPU time, whichever is worse
 const (
 	CapacityReport Notice = 0
 	StallReport    Notice = 0x5354414c4c5f4d53 // "STALL_MS"
