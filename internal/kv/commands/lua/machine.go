@@ -33,6 +33,8 @@ type Env struct {
 	Bytes int64
 	// CountsUnfinished makes the tables that a decoder is still filling count toward Bytes. In old log entries they do not.
 	CountsUnfinished bool
+	// FreeLargeKeys makes a traversal pay only for the gaps in a table's array part. In old log entries, it pays for any numeric key.
+	FreeLargeKeys bool
 	// Budget, if not nil, must grant large amounts of memory before the script uses them.
 	Budget Budget
 	// Call executes a command and appends one reply in the protocol version reply.Proto, which is 2, or 3 after

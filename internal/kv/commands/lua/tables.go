@@ -106,7 +106,7 @@ func (m *Machine) next(L *vm.LState, t *vm.LTable, key vm.LValue) (vm.LValue, vm
 	if following == vm.LValue(layoutKey) {
 		following, value = t.Next(following)
 	}
-	if k, ok := following.(vm.LNumber); ok && int(k) > before+16 {
+	if k, ok := following.(vm.LNumber); ok && int(k) > before+16 && (k <= vm.LNumber(t.Len()) || !m.env.FreeLargeKeys) {
 		m.chargeSteps(L, (int(k)-before)/16) // charge for skipping a long gap
 	}
 	return following, value

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
@@ -150,4 +151,17 @@ func TestOldEntriesKeepLegacyErrorText(t *testing.T) {
 	require.Equal(t, "-ERR a key cannot begin with these bytes: ringkv marks keys of whole databases with them",
 		r.send(5, "eval", get, "0", reserved))
 	require.Equal(t, "-ERR this key prefix is reserved for internal use", r.send(6, "eval", get, "0", reserved))
+}
+
+func TestScriptTraversesATableKeyedByTimestamps(t *testing.T) {
+	for use, want := range map[string]string{
+		"for k in pairs(t) do return k end": ":1700000000",
+		"return table.maxn(t)":              ":1700000000",
+		"return #cmsgpack.pack(t)":          ":7",
+		"t.a = 2 return #cjson.encode(t)":   ":22",
+	} {
+		script := "local t = {[1700000000] = 1} " + use
+		require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.FreeLargeKeys, "", script), want, use)
+		require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.FreeLargeKeys-1, "", script), "Script stopped after", use)
+	}
 }

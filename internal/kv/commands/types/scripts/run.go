@@ -64,6 +64,7 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	batchFormat := c.Format
 	c.InLegacyScript, c.Format = x.dialect == lua.Legacy, formatOfCall(args)
 	env.CountsUnfinished = c.Allows(formats.BoundedWork)
+	env.FreeLargeKeys = c.Allows(formats.FreeLargeKeys)
 	x.run(p, &env, r)
 	c.InLegacyScript, c.Format = false, batchFormat
 }
