@@ -3,9 +3,10 @@ package lua
 import (
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // maxUnpack is the maximum number of values that unpack returns.
@@ -39,22 +40,22 @@ func (m *Machine) baseLibrary() []libraryFunc {
 	}
 }
 
-func assert(L *vm.LState) int {
-	if vm.LVIsFalse(argAny(L, 1)) {
+func assert(L *vm.Stack) int {
+	if !argAny(L, 1).IsTrue() {
 		fail(L, "%s", optionalString(L, 2, "assertion failed!"))
 	}
-	return L.GetTop()
+	return L.Top()
 }
 
-func (m *Machine) collectGarbage(L *vm.LState) int {
+func (m *Machine) collectGarbage(L *vm.Stack) int {
 	option := optionalString(L, 1, "collect")
 	switch option {
 	case "count":
 		return m.gcInfo(L)
 	case "step":
-		L.Push(vm.LFalse)
+		L.Push(vm.False)
 	case "collect", "stop", "restart", "setpause", "setstepmul":
-		L.Push(vm.LNumber(0))
+		L.Push(vm.Number(0))
 	default:
 		argumentError(L, 1, "invalid option '%s'", option)
 	}
@@ -62,99 +63,99 @@ func (m *Machine) collectGarbage(L *vm.LState) int {
 }
 
 // gcInfo returns the script's memory usage in KiB.
-func (m *Machine) gcInfo(L *vm.LState) int {
+func (m *Machine) gcInfo(L *vm.Stack) int {
 	held, steps := m.measureMemory()
 	m.chargeSteps(L, int(steps))
-	L.Push(vm.LNumber(held / 1024))
+	L.Push(vm.Number(held / 1024))
 	return 1
 }
 
-func raise(L *vm.LState) int {
+func raise(L *vm.Stack) int {
 	v := L.Get(1)
 	if text, ok := asString(v); ok {
 		if level := optionalInt(L, 2, 1); level > 0 {
-			v = vm.LString(position(L, visibleLevel(L, level)) + text)
+			v = vm.String(position(L, visibleLevel(L, level)) + text)
 		}
 	}
-	L.Error(v, 0)
+	vm.Raise(v)
 	return 0
 }
 
-func typeOf(L *vm.LState) int {
-	L.Push(vm.LString(argAny(L, 1).Type().String()))
+func typeOf(L *vm.Stack) int {
+	L.Push(vm.String(argAny(L, 1).Type().String()))
 	return 1
 }
 
-func rawEqual(L *vm.LState) int {
-	L.Push(vm.LBool(L.RawEqual(argAny(L, 1), argAny(L, 2))))
+func rawEqual(L *vm.Stack) int {
+	L.Push(vm.Bool(argAny(L, 1).Equals(argAny(L, 2))))
 	return 1
 }
 
-func (m *Machine) rawGet(L *vm.LState) int {
-	L.Push(m.unwrapFrozen(argTable(L, 1)).RawGet(argAny(L, 2)))
+func (m *Machine) rawGet(L *vm.Stack) int {
+	L.Push(m.unwrapFrozen(argTable(L, 1)).Get(argAny(L, 2)))
 	return 1
 }
 
-func (m *Machine) rawSet(L *vm.LState) int {
+func (m *Machine) rawSet(L *vm.Stack) int {
 	t := argTable(L, 1)
 	argAny(L, 2)
 	argAny(L, 3)
 	m.checkWritable(L, t)
 	m.store(L, t, L.Get(2), L.Get(3))
-	L.Push(t)
+	L.Push(t.Value())
 	return 1
 }
 
-func (m *Machine) getMetatable(L *vm.LState) int {
-	t, ok := argAny(L, 1).(*vm.LTable)
+func (m *Machine) getMetatable(L *vm.Stack) int {
+	t, ok := argAny(L, 1).Table()
 	switch {
 	case ok && t == m.globals:
-		L.Push(m.metatableProxy(m.globals))
-	case ok && t.Metatable != vm.LNil && m.unwrapFrozen(t) == t:
-		metatable := t.Metatable.(*vm.LTable)
-		if instead := metatable.RawGetString("__metatable"); instead != vm.LNil {
+		L.Push(m.metatableProxy(m.globals.Value()))
+	case ok && t.Metatable != nil && m.unwrapFrozen(t) == t:
+		instead := t.Metatable.Field("__metatable")
+		if !instead.IsNil() {
 			L.Push(instead)
 		} else {
-			L.Push(metatable)
+			L.Push(t.Metatable.Value())
 		}
-	case L.Get(1).Type() == vm.LTString:
-		L.Push(m.metatableProxy(m.variables.RawGetString("string")))
+	case L.Get(1).Type() == vm.TypeString:
+		L.Push(m.metatableProxy(m.variables.Field("string")))
 	default:
-		L.Push(vm.LNil)
+		L.Push(vm.Nil)
 	}
 	return 1
 }
 
 // metatableProxy returns a read-only stand-in for a metatable with the given __index. The Legacy dialect creates a new
 // one on each call.
-func (m *Machine) metatableProxy(index vm.LValue) *vm.LTable {
-	if m.metatableProxies[index] == nil || m.dialect == Legacy {
-		shown := m.stacks[0].CreateTable(0, 1)
-		shown.RawSetString("__index", index)
-		m.metatableProxies[index] = m.freeze(shown)
+func (m *Machine) metatableProxy(index vm.Value) vm.Value {
+	if m.metatableProxies[index.Key()] == nil || m.dialect == Legacy {
+		shown := vm.NewTable(0, 1)
+		shown.SetField("__index", index)
+		m.metatableProxies[index.Key()] = m.freeze(shown)
 	}
-	return m.metatableProxies[index]
+	return m.metatableProxies[index.Key()].Value()
 }
 
-func (m *Machine) setMetatable(L *vm.LState) int {
+func (m *Machine) setMetatable(L *vm.Stack) int {
 	t := argTable(L, 1)
-	metatable := L.Get(2)
-	if _, ok := metatable.(*vm.LTable); !ok && (metatable != vm.LNil || L.GetTop() < 2) {
+	metatable, ok := L.Get(2).Table()
+	if !ok && (!L.Get(2).IsNil() || L.Top() < 2) {
 		argumentError(L, 2, "nil or table expected")
 	}
 	m.checkWritable(L, t)
-	if L.GetMetaField(t, "__metatable") != vm.LNil {
+	if !L.Metamethod(t.Value(), "__metatable").IsNil() {
 		fail(L, "cannot change a protected metatable")
 	}
 	t.Metatable = metatable
-	L.Push(t)
+	L.Push(t.Value())
 	return 1
 }
 
-func selectValues(L *vm.LState) int {
-	n := L.GetTop()
-	if s, ok := L.Get(1).(vm.LString); ok && strings.HasPrefix(string(s), "#") {
-		L.Push(vm.LNumber(n - 1))
+func selectValues(L *vm.Stack) int {
+	n := L.Top()
+	if s, ok := L.Get(1).Text(); ok && strings.HasPrefix(s, "#") {
+		L.Push(vm.Number(n - 1))
 		return 1
 	}
 	i := argInt(L, 1)
@@ -169,14 +170,14 @@ func selectValues(L *vm.LState) int {
 	return n - i
 }
 
-func toNumber(L *vm.LState) int {
+func toNumber(L *vm.Stack) int {
 	base := optionalInt(L, 2, 10)
 	if base == 10 {
 		if f, ok := asNumber(argAny(L, 1)); ok {
-			L.Push(vm.LNumber(f))
+			L.Push(vm.Number(f))
 			return 1
 		}
-		L.Push(vm.LNil)
+		L.Push(vm.Nil)
 		return 1
 	}
 	text := argString(L, 1)
@@ -184,10 +185,10 @@ func toNumber(L *vm.LState) int {
 		argumentError(L, 2, "base out of range")
 	}
 	if n, ok := parseUnsigned(text, base); ok {
-		L.Push(vm.LNumber(n))
+		L.Push(vm.Number(n))
 		return 1
 	}
-	L.Push(vm.LNil)
+	L.Push(vm.Nil)
 	return 1
 }
 
@@ -226,29 +227,28 @@ func parseUnsigned(s string, base int) (uint64, bool) {
 	return n, len(s) > 0
 }
 
-func (m *Machine) toString(L *vm.LState) int {
+func (m *Machine) toString(L *vm.Stack) int {
 	v := argAny(L, 1)
-	if t, ok := v.(*vm.LTable); ok {
-		if f := L.GetMetaField(t, "__tostring"); f != vm.LNil {
-			L.Push(f)
-			L.Push(v)
-			L.Call(1, 1)
-			return 1
-		}
+	f := L.Metamethod(v, "__tostring")
+	if !f.IsNil() {
+		L.Push(L.Apply(f, v))
+		return 1
 	}
-	L.Push(vm.LString(m.displayString(v)))
+	L.Push(vm.String(m.displayString(v)))
 	return 1
 }
 
 // displayString formats v as tostring does, ignoring metamethods.
-func (m *Machine) displayString(v vm.LValue) string {
-	switch v := v.(type) {
-	case vm.LString, vm.LNumber:
+func (m *Machine) displayString(v vm.Value) string {
+	switch v.Type() {
+	case vm.TypeString, vm.TypeNumber:
 		text, _ := asString(v)
 		return text
-	case vm.LBool, *vm.LNilType:
-		return v.String()
-	case *vm.LUserData:
+	case vm.TypeNil:
+		return "nil"
+	case vm.TypeBoolean:
+		return strconv.FormatBool(v.IsTrue())
+	case vm.TypeUserdata:
 		return "userdata: (nil)"
 	}
 	return fmt.Sprintf("%s: 0x%012x", v.Type(), m.fakeAddress(v))
@@ -256,19 +256,19 @@ func (m *Machine) displayString(v vm.LValue) string {
 
 // fakeAddress returns the address that tostring prints for v. Addresses are assigned in order of first use, so they are
 // deterministic.
-func (m *Machine) fakeAddress(v vm.LValue) int {
-	id, ok := m.addresses[v]
+func (m *Machine) fakeAddress(v vm.Value) int {
+	id, ok := m.addresses[v.Key()]
 	if !ok {
 		if m.addresses == nil {
-			m.addresses = map[vm.LValue]int{}
+			m.addresses = map[any]int{}
 		}
 		id = 0x7f0000000000 + 64*len(m.addresses)
-		m.addresses[v] = id
+		m.addresses[v.Key()] = id
 	}
 	return id
 }
 
-func (m *Machine) unpack(L *vm.LState) int {
+func (m *Machine) unpack(L *vm.Stack) int {
 	t := m.unwrapFrozen(argTable(L, 1))
 	from := optionalInt(L, 2, 1)
 	to := optionalInt(L, 3, m.length(t))
@@ -281,7 +281,7 @@ func (m *Machine) unpack(L *vm.LState) int {
 	}
 	m.chargeSteps(L, n/8)
 	for i := from; i <= to; i++ {
-		L.Push(t.RawGet(vm.LNumber(i)))
+		L.Push(t.Get(vm.Number(i)))
 	}
 	return n
 }

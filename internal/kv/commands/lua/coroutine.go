@@ -1,11 +1,10 @@
 package lua
 
 import (
-	"context"
 	"iter"
 	"slices"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 const (
@@ -17,20 +16,17 @@ const (
 )
 
 // coroutine is a Lua coroutine. It runs on a stack and a Go coroutine of its own, in strict alternation with its resumer.
-//
-// Scripts hold it as a value of type thread: an LState that never runs, and whose context is the coroutine.
 type coroutine struct {
-	context.Context
-	thread *vm.LState
-	body   *vm.LFunction
+	thread vm.Value
+	body   *vm.Function
 	status string
 
-	stack   *vm.LState // set from the first resume until the coroutine ends
+	stack   *vm.Stack // set from the first resume until the coroutine ends
 	next    func() (struct{}, bool)
 	stop    func()
 	suspend func(struct{}) bool
-	values  []vm.LValue // passed by resume and yield
-	err     error
+	values  []vm.Value // passed by resume and yield; they lie on the stack that is waiting
+	err     *failure
 }
 
 // The states of a coroutine, as coroutine.status names them.
@@ -46,26 +42,26 @@ type scheduler struct {
 	current *coroutine // nil in the main program
 	nested  int
 	started []*coroutine // started and not yet ended
-	idle    []*vm.LState
+	idle    []*vm.Stack
 }
 
 func (m *Machine) coroutineLibrary() []libraryFunc {
 	return []libraryFunc{
-		{"create", func(L *vm.LState) int {
+		{"create", func(L *vm.Stack) int {
 			L.Push(m.newCoroutine(L).thread)
 			return 1
 		}},
 		{"resume", m.resumeCoroutine},
-		{"running", func(L *vm.LState) int {
+		{"running", func(L *vm.Stack) int {
 			if co := m.coroutines.current; co != nil {
 				L.Push(co.thread)
 			} else {
-				L.Push(vm.LNil)
+				L.Push(vm.Nil)
 			}
 			return 1
 		}},
-		{"status", func(L *vm.LState) int {
-			L.Push(vm.LString(argCoroutine(L, 1).status))
+		{"status", func(L *vm.Stack) int {
+			L.Push(vm.String(argCoroutine(L, 1).status))
 			return 1
 		}},
 		{"wrap", m.wrapCoroutine},
@@ -73,60 +69,66 @@ func (m *Machine) coroutineLibrary() []libraryFunc {
 	}
 }
 
-func coroutineOf(thread *vm.LState) *coroutine { return thread.Context().(*coroutine) }
+func coroutineOf(thread vm.Value) *coroutine {
+	o, _ := thread.Object()
+	return o.Data.(*coroutine)
+}
 
-func argCoroutine(L *vm.LState, n int) *coroutine {
-	thread, ok := L.Get(n).(*vm.LState)
-	if !ok {
+func argCoroutine(L *vm.Stack, n int) *coroutine {
+	thread := L.Get(n)
+	if thread.Type() != vm.TypeThread {
 		argumentError(L, n, "coroutine expected")
 	}
 	return coroutineOf(thread)
 }
 
-func (m *Machine) newCoroutine(L *vm.LState) *coroutine {
-	body, ok := L.Get(1).(*vm.LFunction)
-	if !ok || body.IsG {
+func (m *Machine) newCoroutine(L *vm.Stack) *coroutine {
+	body, ok := L.Get(1).Function()
+	if !ok || body.Go != nil {
 		argumentError(L, 1, "Lua function expected")
 	}
 	m.chargeSteps(L, tableSteps)
-	co := &coroutine{Context: context.Background(), thread: &vm.LState{}, body: body, status: statusSuspended}
-	co.thread.SetContext(co)
+	co := &coroutine{body: body, status: statusSuspended}
+	o := &vm.Object{Data: co}
+	co.thread = o.Thread()
 	return co
 }
 
-func (m *Machine) resumeCoroutine(L *vm.LState) int {
-	results, ok := m.resume(L, argCoroutine(L, 1), valuesFrom(L, 2))
-	return pushAll(L, vm.LBool(ok), results)
+func (m *Machine) resumeCoroutine(L *vm.Stack) int {
+	results, ok := m.resume(L, argCoroutine(L, 1), L.From(2))
+	return pushAll(L, vm.Bool(ok), results)
 }
 
-func (m *Machine) wrapCoroutine(L *vm.LState) int {
+func (m *Machine) wrapCoroutine(L *vm.Stack) int {
 	co := m.newCoroutine(L)
-	L.Push(L.NewClosure(func(L *vm.LState) int {
-		results, ok := m.resume(L, co, valuesFrom(L, 1))
+	f := L.NewFunction(func(L *vm.Stack) int {
+		results, ok := m.resume(L, co, L.From(1))
 		if !ok {
 			if text, isText := asString(results[0]); isText {
 				m.chargeBytes(L, len(text))
 				fail(L, "%s", text)
 			}
-			L.Error(results[0], 0)
+			vm.Raise(results[0])
 		}
 		return pushValues(L, results)
-	}, co.thread)) // an upvalue, so that heapWalker reaches it
+	})
+	f.Upvalues = []*vm.Upvalue{vm.NewUpvalue(co.thread)} // so that heapWalker reaches it
+	L.Push(f.Value())
 	return 1
 }
 
 // resume runs a coroutine until it yields or returns, and returns the values it passes. On failure, the only result is
 // the error value.
-func (m *Machine) resume(L *vm.LState, co *coroutine, args []vm.LValue) (results []vm.LValue, ok bool) {
+func (m *Machine) resume(L *vm.Stack, co *coroutine, args []vm.Value) (results []vm.Value, ok bool) {
 	s := &m.coroutines
 	if co.status != statusSuspended {
-		return []vm.LValue{vm.LString("cannot resume " + co.status + " coroutine")}, false
+		return []vm.Value{vm.String("cannot resume " + co.status + " coroutine")}, false
 	}
 	if len(args) > maxUnpack {
 		fail(L, "too many arguments to resume")
 	}
 	if s.nested+m.level > maxProtected {
-		return []vm.LValue{vm.LString("C stack overflow")}, false
+		return []vm.Value{vm.String("C stack overflow")}, false
 	}
 	m.chargeSteps(L, switchSteps+len(args)/8)
 	if co.stack == nil {
@@ -152,31 +154,29 @@ func (m *Machine) resume(L *vm.LState, co *coroutine, args []vm.LValue) (results
 	}
 	if co.err != nil {
 		m.chargeSteps(L, errorSteps)
-		return []vm.LValue{errorValue(co.err)}, false
+		return []vm.Value{co.err.value}, false
 	}
 	return results, true
 }
 
-func (m *Machine) start(L *vm.LState, co *coroutine) {
+func (m *Machine) start(L *vm.Stack, co *coroutine) {
 	s := &m.coroutines
 	m.chargeSteps(L, startSteps)
 	if last := len(s.idle) - 1; last >= 0 {
 		co.stack, s.idle = s.idle[last], s.idle[:last]
 	} else {
 		m.chargeBytes(L, coroutineBytes)
-		co.stack = m.newStack(coroutineDepth)
+		co.stack = m.world.NewStack(coroutineDepth)
 	}
 	co.stack.Env = m.stacks[0].Env
 	s.started = append(s.started, co)
 	co.next, co.stop = iter.Pull(func(suspend func(struct{}) bool) {
 		co.suspend = suspend
-		stack := co.stack
-		stack.Push(m.traced)
-		stack.Push(co.body)
-		if co.err = stack.PCall(1+pushValues(stack, co.values), vm.MultRet, nil); co.err == nil {
-			co.values = valuesFrom(stack, 1)
-			stack.SetTop(0)
+		co.err = failureOf(co.stack, m.try(co.stack, co.body.Value(), co.values))
+		if co.err == nil {
+			co.values = slices.Clone(co.stack.From(1))
 		}
+		co.stack.Clear()
 	})
 }
 
@@ -196,7 +196,7 @@ func (co *coroutine) release() {
 }
 
 // collect ends the suspended coroutines that a script cannot reach any more.
-func (s *scheduler) collect(isReachable func(thread vm.LValue) bool) {
+func (s *scheduler) collect(isReachable func(thread vm.Value) bool) {
 	s.started = slices.DeleteFunc(s.started, func(co *coroutine) bool {
 		garbage := co.status == statusSuspended && !isReachable(co.thread)
 		if garbage {
@@ -214,30 +214,36 @@ func (s *scheduler) reset() {
 	*s = scheduler{}
 }
 
-func (m *Machine) yield(L *vm.LState) int {
+func (m *Machine) yield(L *vm.Stack) int {
 	co := m.coroutines.current
 	if co == nil || co.stack != L || !m.canYield(L) {
-		L.Error(vm.LString("attempt to yield across metamethod/C-call boundary"), 0)
+		vm.Raise(vm.String("attempt to yield across metamethod/C-call boundary"))
 	}
-	co.values = valuesFrom(L, 1)
+	co.values = L.From(1)
 	m.chargeSteps(L, len(co.values)/8)
 	if !co.suspend(struct{}{}) {
-		L.Error(vm.LString("the coroutine was collected"), 0)
+		vm.Raise(vm.String("the coroutine was collected"))
 	}
 	return pushValues(L, co.values)
 }
 
 // canYield reports whether only ordinary calls of Lua functions lead from the coroutine's body to the running function.
-func (m *Machine) canYield(L *vm.LState) bool {
-	for f := currentFrame(L).parent(); f.parent().exists(); f = f.parent() {
-		if m.chargeSteps(L, 4); !f.isCalling() {
+func (m *Machine) canYield(L *vm.Stack) bool {
+	for depth := L.Depth() - 2; depth > 0; depth-- {
+		m.chargeSteps(L, 4)
+		if !isCalling(L.Frame(depth)) {
 			return false
 		}
 	}
 	return true
 }
 
-func pushValues(L *vm.LState, values []vm.LValue) int {
+// isCalling reports whether a frame belongs to a Lua function that executes an ordinary call.
+func isCalling(f vm.Frame) bool {
+	return f.Function.Go == nil && (f.Instruction().Op() == vm.OpCall || f.Instruction().Op() == vm.OpTailCall)
+}
+
+func pushValues(L *vm.Stack, values []vm.Value) int {
 	for _, v := range values {
 		L.Push(v)
 	}

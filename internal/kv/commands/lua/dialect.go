@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/parse"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/lua/codegen"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // Dialect is a version of the language and its libraries. A log entry names the dialect of its script, and a released
@@ -24,7 +24,7 @@ const (
 
 // compile compiles text and returns its main function and the commands it calls. chunk is the name used in error
 // messages.
-func (d Dialect) compile(text, chunk string) (main *vm.FunctionProto, called *callAnalysis, err error) {
+func (d Dialect) compile(text, chunk string) (main *vm.Prototype, called *callAnalysis, err error) {
 	if len(text) > MaxSource {
 		return nil, nil, fmt.Errorf("%s: the script is longer than %d bytes", chunk, MaxSource)
 	}
@@ -39,7 +39,7 @@ func (d Dialect) compile(text, chunk string) (main *vm.FunctionProto, called *ca
 	return compileStandard(text, chunk)
 }
 
-func compileStandard(text, chunk string) (*vm.FunctionProto, *callAnalysis, error) {
+func compileStandard(text, chunk string) (*vm.Prototype, *callAnalysis, error) {
 	text, alias := normalize(text)
 	statements, err := parse.Parse(strings.NewReader(text), chunk)
 	if err != nil {

@@ -10,9 +10,8 @@
 //     cannot crash the process.
 //   - No state carries over from one run to the next.
 //
-// The parser and the virtual machine come from github.com/yuin/gopher-lua. Package codegen compiles for that machine
-// and turns the operations in which it differs from Lua 5.1 into calls to this package (runtime.go). All libraries are
-// implemented here, because gopher-lua's differ in many details, do not count steps and may not terminate.
+// The parser comes from github.com/yuin/gopher-lua. Package codegen compiles for package vm, and turns the operations that allocate or
+// depend on a table's layout into calls to this package (runtime.go). All libraries are implemented here.
 //
 // Log entries of batch format 4 run in the Legacy dialect, which package legacy/compiler compiles.
 // Changes to shared code must preserve their results and step counts; see Dialect.

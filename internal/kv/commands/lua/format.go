@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // formatSpec holds the flags, width and precision of a string.format directive.
@@ -14,7 +14,7 @@ type formatSpec struct {
 	width, precision                   int // precision is -1 if absent
 }
 
-func (m *Machine) stringFormat(L *vm.LState) int {
+func (m *Machine) stringFormat(L *vm.Stack) int {
 	format := argString(L, 1)
 	var out []byte
 	argument := 1
@@ -29,7 +29,8 @@ func (m *Machine) stringFormat(L *vm.LState) int {
 			out, format = append(out, '%'), format[1:]
 			continue
 		}
-		if argument++; argument > L.GetTop() {
+		argument++
+		if argument > L.Top() {
 			argumentError(L, argument, "no value")
 		}
 		before := len(out)
@@ -45,7 +46,7 @@ func (m *Machine) stringFormat(L *vm.LState) int {
 	return 1
 }
 
-func parseFormatSpec(L *vm.LState, format string) (formatSpec, string) {
+func parseFormatSpec(L *vm.Stack, format string) (formatSpec, string) {
 	l := formatSpec{precision: -1}
 	i := 0
 	for ; i < len(format); i++ {
@@ -87,7 +88,7 @@ sizes:
 }
 
 // append formats argument n with the given conversion letter and appends it to out.
-func (fs formatSpec) append(L *vm.LState, out []byte, letter byte, n int) []byte {
+func (fs formatSpec) append(L *vm.Stack, out []byte, letter byte, n int) []byte {
 	switch letter {
 	case 'c':
 		c := argNumber(L, n)

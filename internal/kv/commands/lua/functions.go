@@ -4,9 +4,8 @@ import (
 	"errors"
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
-
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // loadSteps is the step limit for registering a library's functions.
@@ -21,13 +20,13 @@ type Function struct {
 
 type registration struct {
 	Function
-	callback *vm.LFunction
+	callback *vm.Function
 }
 
 // Functions returns the functions that a library registers. The text of an error is suitable as a reply to the client.
 func (m *Machine) Functions(p *Program) ([]Function, error) {
 	var functions []Function
-	err := m.execute(p.dialect, &Env{Steps: loadSteps}, func(L *vm.LState) {
+	err := m.execute(p.dialect, &Env{Steps: loadSteps}, func(L *vm.Stack) {
 		m.registerAll(L, p)
 		for _, r := range m.registered {
 			functions = append(functions, r.Function)
@@ -38,10 +37,10 @@ func (m *Machine) Functions(p *Program) ([]Function, error) {
 	}
 	if err != nil {
 		var text string
-		if t, ok := errorValue(err).(*vm.LTable); ok {
-			text, _ = asString(t.RawGetString("err"))
+		if t, ok := err.value.Table(); ok {
+			text, _ = asString(t.Field("err"))
 		} else {
-			text, _ = asString(errorValue(err))
+			text, _ = asString(err.value)
 			text = "ERR " + text
 		}
 		return nil, errors.New("ERR Error registering functions: " + text)
@@ -56,14 +55,14 @@ func (m *Machine) Functions(p *Program) ([]Function, error) {
 // charged for that code.
 func (m *Machine) CallFunction(p *Program, name string, env *Env, reply *command.Reply) *Stopped {
 	var prepared *preparedFunction
-	stopped := m.run(p.dialect, env, reply, func(L *vm.LState) {
-		var callback *vm.LFunction
+	stopped := m.run(p.dialect, env, reply, func(L *vm.Stack) {
+		var callback *vm.Function
 		callback, prepared = m.findFunction(L, p, name)
-		L.Push(callback)
+		L.Push(callback.Value())
 		L.Push(m.list(L, env.Keys))
 		L.Push(m.list(L, env.Args))
 		L.Call(2, 1)
-		m.writeReply(L, L.Get(-1), reply)
+		m.writeReply(L, L.Last(), reply)
 	})
 	if prepared != nil {
 		prepared.reset()
@@ -72,7 +71,7 @@ func (m *Machine) CallFunction(p *Program, name string, env *Env, reply *command
 }
 
 // findFunction returns a function of a library. Unless prepared is nil, the machine keeps it, so it must be reset after the call.
-func (m *Machine) findFunction(L *vm.LState, p *Program, name string) (callback *vm.LFunction, prepared *preparedFunction) {
+func (m *Machine) findFunction(L *vm.Stack, p *Program, name string) (callback *vm.Function, prepared *preparedFunction) {
 	prepared = m.prepared.get(p, name)
 	if prepared != nil && m.meter.repeat(prepared.usage) {
 		return prepared.callback, prepared
@@ -81,7 +80,7 @@ func (m *Machine) findFunction(L *vm.LState, p *Program, name string) (callback 
 	m.registerAll(L, p)
 	i, ok := m.registeredAt[strings.ToLower(name)]
 	if !ok {
-		failReply(L, "Function not found")
+		failReply("Function not found")
 	}
 	callback = m.registered[i].callback
 	used, ok := m.meter.usageSince(&before)
@@ -97,10 +96,10 @@ func (m *Machine) findFunction(L *vm.LState, p *Program, name string) (callback 
 
 // registerAll runs a library's top-level code to register its functions. Only the loading globals are visible
 // meanwhile.
-func (m *Machine) registerAll(L *vm.LState, p *Program) {
-	shown := m.globals.Metatable.(*vm.LTable)
-	shown.RawSetString("__index", m.loadingGlobals)
-	defer shown.RawSetString("__index", m.variables)
+func (m *Machine) registerAll(L *vm.Stack, p *Program) {
+	shown := m.globals.Metatable
+	shown.SetField("__index", m.loadingGlobals.Value())
+	defer shown.SetField("__index", m.variables.Value())
 	env := m.env
 	quiet := *env
 	quiet.Log = nil // already logged when the library was loaded
@@ -112,91 +111,91 @@ func (m *Machine) registerAll(L *vm.LState, p *Program) {
 }
 
 // register implements redis.register_function, which takes a name and a function, or a table of named arguments.
-func (m *Machine) register(L *vm.LState) int {
+func (m *Machine) register(L *vm.Stack) int {
 	if !m.registering {
-		failReply(L, "redis.register_function can only be called on FUNCTION LOAD command")
+		failReply("redis.register_function can only be called on FUNCTION LOAD command")
 	}
 	var r registration
-	switch L.GetTop() {
+	switch L.Top() {
 	case 1:
 		r = m.namedArguments(L)
 	case 2:
 		name, ok := asString(L.Get(1))
 		if !ok {
-			failReply(L, "first argument to redis.register_function must be a string")
+			failReply("first argument to redis.register_function must be a string")
 		}
-		callback, ok := L.Get(2).(*vm.LFunction)
+		callback, ok := L.Get(2).Function()
 		if !ok {
-			failReply(L, "second argument to redis.register_function must be a function")
+			failReply("second argument to redis.register_function must be a function")
 		}
 		r = registration{Function{Name: name}, callback}
 	default:
-		failReply(L, "wrong number of arguments to redis.register_function")
+		failReply("wrong number of arguments to redis.register_function")
 	}
 	if !isValidName(r.Name) {
-		failReply(L, errInvalidName.Error())
+		failReply(errInvalidName.Error())
 	}
 	name := strings.ToLower(r.Name)
 	if _, ok := m.registeredAt[name]; ok {
-		failReply(L, "Function already exists in the library")
+		failReply("Function already exists in the library")
 	}
 	m.registeredAt[name] = len(m.registered)
 	m.registered = append(m.registered, r)
 	return 0
 }
 
-func (m *Machine) namedArguments(L *vm.LState) registration {
+func (m *Machine) namedArguments(L *vm.Stack) registration {
 	var r registration
-	t, ok := L.Get(1).(*vm.LTable)
+	t, ok := L.Get(1).Table()
 	if !ok {
-		failReply(L, "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).")
+		failReply("calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).")
 	}
 	named := false
-	m.each(L, t, func(key, value vm.LValue) {
+	m.each(L, t, func(key, value vm.Value) {
 		name, ok := asString(key)
 		if !ok {
-			failReply(L, "named argument key given to redis.register_function is not a string")
+			failReply("named argument key given to redis.register_function is not a string")
 		}
 		text, isText := asString(value)
 		switch strings.ToLower(name) {
 		case "function_name":
 			if r.Name, named = text, true; !isText {
-				failReply(L, "function_name argument given to redis.register_function must be a string")
+				failReply("function_name argument given to redis.register_function must be a string")
 			}
 		case "description":
 			if r.Description = text; !isText {
-				failReply(L, "description argument given to redis.register_function must be a string")
+				failReply("description argument given to redis.register_function must be a string")
 			}
 		case "callback":
-			if r.callback, ok = value.(*vm.LFunction); !ok {
-				failReply(L, "callback argument given to redis.register_function must be a function")
+			if r.callback, ok = value.Function(); !ok {
+				failReply("callback argument given to redis.register_function must be a function")
 			}
 		case "flags":
-			r.Flags = functionFlags(L, value)
+			r.Flags = functionFlags(value)
 		default:
-			failReply(L, "unknown argument given to redis.register_function")
+			failReply("unknown argument given to redis.register_function")
 		}
 	})
 	if !named {
-		failReply(L, "redis.register_function must get a function name argument")
+		failReply("redis.register_function must get a function name argument")
 	}
 	if r.callback == nil {
-		failReply(L, "redis.register_function must get a callback argument")
+		failReply("redis.register_function must get a callback argument")
 	}
 	return r
 }
 
-func functionFlags(L *vm.LState, v vm.LValue) Flags {
-	t, ok := v.(*vm.LTable)
+func functionFlags(v vm.Value) Flags {
+	t, ok := v.Table()
 	if !ok {
-		failReply(L, "flags argument to redis.register_function must be a table representing function flags")
+		failReply("flags argument to redis.register_function must be a table representing function flags")
 	}
 	var flags Flags
-	for i := 1; t.RawGet(vm.LNumber(i)) != vm.LNil; i++ {
-		name, _ := asString(t.RawGet(vm.LNumber(i)))
+	for i := 1; !t.Get(vm.Number(i)).IsNil(); i++ {
+		name, _ := asString(t.Get(vm.Number(i)))
 		flag, ok := flagNamed(strings.ToLower(name))
 		if !ok {
-			failReply(L, "unknown flag given")
+			failReply("unknown flag given")
 		}
 		flags |= flag
 	}

@@ -45,7 +45,7 @@ func goldenRun(t *testing.T, m *Machine, d Dialect, source string) string {
 		reply.Bulk(args[len(args)-1])
 		return 0
 	}}, &reply)
-	return fmt.Sprintf("%q in %d steps", reply.Buf, m.meter.steps)
+	return fmt.Sprintf("%q in %d steps", reply.Buf, m.meter.Steps)
 }
 
 // A reused machine must produce the same results and step counts as a new one.
@@ -87,5 +87,5 @@ func BenchmarkLoop(b *testing.B) {
 		reply.Reset()
 		_ = m.Run(p, &Env{}, &reply)
 	}
-	b.ReportMetric(float64(m.meter.steps), "steps/op")
+	b.ReportMetric(float64(m.meter.Steps), "steps/op")
 }

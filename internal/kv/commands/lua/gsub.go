@@ -3,14 +3,14 @@ package lua
 import (
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
-func (m *Machine) stringGsub(L *vm.LState) int {
+func (m *Machine) stringGsub(L *vm.Stack) int {
 	s, p, replacement := argString(L, 1), argString(L, 2), L.Get(3)
 	limit := optionalInt(L, 4, len(s)+1)
 	template, isText := asString(replacement)
-	if !isText && replacement.Type() != vm.LTFunction && replacement.Type() != vm.LTTable {
+	if !isText && replacement.Type() != vm.TypeFunction && replacement.Type() != vm.TypeTable {
 		argumentError(L, 3, "string/function/table expected")
 	}
 	t := newMatcher(m, L, s, p)
@@ -49,7 +49,7 @@ func (m *Machine) stringGsub(L *vm.LState) int {
 	out = append(out, s[start:]...)
 	m.meter.buffers -= int64(grown)
 	m.pushBytes(L, out)
-	L.Push(vm.LNumber(count))
+	L.Push(vm.Number(count))
 	return 2
 }
 
@@ -73,28 +73,24 @@ func (m *matcher) expand(out []byte, template string, start, end int) []byte {
 			out = append(out, m.s[start:end]...)
 		default:
 			m.pushCapture(int(c)-'1', start, end)
-			text, _ := asString(m.L.Get(-1))
-			m.L.Pop(1)
+			text, _ := asString(m.L.Pop())
 			out = append(out, text...)
 		}
 	}
 }
 
 // appendReplacement appends the value that a replacement function or table yields for a match.
-func (m *matcher) appendReplacement(out []byte, replacement vm.LValue, start, end int) []byte {
+func (m *matcher) appendReplacement(out []byte, replacement vm.Value, start, end int) []byte {
 	L := m.L
-	if replacement.Type() == vm.LTFunction {
+	if replacement.Type() == vm.TypeFunction {
 		L.Push(replacement)
 		L.Call(m.pushCaptures(start, end, true), 1)
 	} else {
 		m.pushCapture(0, start, end)
-		key := L.Get(-1)
-		L.Pop(1)
-		L.Push(L.GetTable(replacement, key))
+		L.Push(L.Index(replacement, L.Pop()))
 	}
-	v := L.Get(-1)
-	L.Pop(1)
-	if vm.LVIsFalse(v) {
+	v := L.Pop()
+	if !v.IsTrue() {
 		return append(out, m.s[start:end]...)
 	}
 	text, ok := asString(v)

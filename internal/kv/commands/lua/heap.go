@@ -1,11 +1,6 @@
 package lua
 
-import (
-	"runtime"
-	"strings"
-
-	vm "github.com/yuin/gopher-lua"
-)
+import "github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 
 // Approximate sizes of values, in bytes. They determine when a script hits its memory limit, so all replicas must use
 // the same values.
@@ -23,19 +18,19 @@ const (
 type heapWalker struct {
 	bytes       int64
 	steps       int64 // cost of the walk itself: one step per value
-	seen        map[vm.LValue]struct{}
+	seen        map[any]struct{}
 	seenStrings map[string]struct{}
-	queue       []vm.LValue
+	queue       []vm.Value
 }
 
 func (m *Machine) measureMemory() (bytes, steps int64) {
-	c := heapWalker{seen: map[vm.LValue]struct{}{}, seenStrings: map[string]struct{}{}}
+	c := heapWalker{seen: map[any]struct{}{}, seenStrings: map[string]struct{}{}}
 	for _, L := range m.stacks[:m.level] {
 		c.registers(L)
 	}
-	c.add(m.variables)
+	c.addTable(m.variables)
 	for i := 0; i < len(m.unfinished) && m.env.CountsUnfinished; i++ {
-		c.add(m.unfinished[i])
+		c.addTable(m.unfinished[i])
 	}
 	for _, co := range m.coroutines.started {
 		if co.status != statusSuspended {
@@ -48,83 +43,75 @@ func (m *Machine) measureMemory() (bytes, steps int64) {
 		c.queue = c.queue[:last]
 		c.scan(v)
 	}
-	m.coroutines.collect(func(thread vm.LValue) bool {
-		_, reached := c.seen[thread]
+	m.coroutines.collect(func(thread vm.Value) bool {
+		_, reached := c.seen[thread.Key()]
 		return reached
 	})
 	return c.bytes, c.steps
 }
 
-// registers adds the values in all registers of L. gopher-lua addresses registers relative to the running function and
-// does not expose the bottom of the stack, so the loop runs until the lookup panics.
-func (w *heapWalker) registers(L *vm.LState) {
-	frame, ok := L.GetStack(0)
-	if !ok {
-		return
-	}
-	defer func() {
-		if problem := recover(); problem != nil {
-			// GetLocal has no bounds check. An index of -1 is the end of the registers; anything else is a bug.
-			if err, ok := problem.(runtime.Error); !ok || !strings.Contains(err.Error(), "index out of range [-1]") {
-				panic(problem)
-			}
-		}
-	}()
-	for n := L.GetTop(); ; n-- {
-		_, v := L.GetLocal(frame, n)
+func (w *heapWalker) registers(L *vm.Stack) {
+	for _, v := range L.InUse() {
 		w.add(v)
 	}
 }
 
-func (w *heapWalker) add(v vm.LValue) {
+// addTable takes a step even if t is nil.
+func (w *heapWalker) addTable(t *vm.Table) {
+	if t == nil {
+		w.add(vm.Nil)
+	} else {
+		w.add(t.Value())
+	}
+}
+
+func (w *heapWalker) add(v vm.Value) {
 	w.steps++
-	switch v := v.(type) {
-	case vm.LString:
-		if len(v) > sharedStringLen {
-			if _, again := w.seenStrings[string(v)]; again {
+	switch v.Type() {
+	case vm.TypeString:
+		text, _ := v.Text()
+		if len(text) > sharedStringLen {
+			if _, ok := w.seenStrings[text]; ok {
 				return
 			}
-			w.seenStrings[string(v)] = struct{}{}
+			w.seenStrings[text] = struct{}{}
 		}
-		w.bytes += int64(len(v)) + stringBytes
-	case vm.LNumber:
+		w.bytes += int64(len(text)) + stringBytes
+	case vm.TypeNumber:
 		w.bytes += 8
-	case *vm.LTable, *vm.LFunction, *vm.LUserData, *vm.LState:
-		if _, again := w.seen[v]; !again {
-			w.seen[v] = struct{}{}
+	case vm.TypeTable, vm.TypeFunction, vm.TypeUserdata, vm.TypeThread:
+		if _, ok := w.seen[v.Key()]; !ok {
+			w.seen[v.Key()] = struct{}{}
 			w.queue = append(w.queue, v)
 		}
 	}
 }
 
-func (w *heapWalker) scan(v vm.LValue) {
-	switch v := v.(type) {
-	case *vm.LTable:
-		listed := v.MaxN()
-		w.bytes += tableBytes + int64(listed)*slotBytes
-		w.add(v.Metatable)
-		v.ForEach(func(key, value vm.LValue) {
-			if n, ok := key.(vm.LNumber); !ok || n < 1 || int(n) > listed || vm.LNumber(int(n)) != n {
+func (w *heapWalker) scan(v vm.Value) {
+	switch v.Type() {
+	case vm.TypeTable:
+		t, _ := v.Table()
+		w.bytes += tableBytes + int64(t.Len())*slotBytes
+		w.addTable(t.Metatable)
+		for key, value := range t.All {
+			if _, ok := vm.ListIndex(key); !ok {
 				w.bytes += fieldBytes
 				w.add(key)
 			}
 			w.add(value)
-		})
-	case *vm.LFunction:
+		}
+	case vm.TypeFunction:
+		f, _ := v.Function()
 		w.bytes += otherBytes
-		for _, cell := range v.Upvalues {
-			if cell != nil {
-				w.add(cell.Value())
-			}
+		for _, cell := range f.Upvalues {
+			w.add(cell.Get())
 		}
-		if v.Env != nil {
-			w.add(v.Env)
-		}
-	case *vm.LState:
+		w.addTable(f.Env)
+	case vm.TypeThread:
 		w.bytes += 4 * otherBytes
 		co := coroutineOf(v)
 		if co.body != nil {
-			w.add(co.body)
+			w.add(co.body.Value())
 		}
 		if co.stack != nil {
 			w.bytes += coroutineBytes

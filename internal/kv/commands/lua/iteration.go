@@ -3,63 +3,60 @@ package lua
 import (
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
-func (m *Machine) nextOf(L *vm.LState) int {
+func (m *Machine) nextOf(L *vm.Stack) int {
 	key, value := m.next(L, m.unwrapFrozen(argTable(L, 1)), L.Get(2))
 	L.Push(key)
-	if key == vm.LNil {
+	if key.IsNil() {
 		return 1
 	}
 	L.Push(value)
 	return 2
 }
 
-func (m *Machine) pairs(L *vm.LState) int {
+func (m *Machine) pairs(L *vm.Stack) int {
 	t := argTable(L, 1)
-	L.Push(m.variables.RawGetString("next"))
-	L.Push(t)
-	L.Push(vm.LNil)
+	L.Push(m.variables.Field("next"))
+	L.Push(t.Value())
+	L.Push(vm.Nil)
 	return 3
 }
 
-func (m *Machine) ipairs(L *vm.LState) int {
+func (m *Machine) ipairs(L *vm.Stack) int {
 	t := argTable(L, 1)
-	L.Push(m.ipairsIter)
-	L.Push(t)
-	L.Push(vm.LNumber(0))
+	L.Push(m.ipairsIter.Value())
+	L.Push(t.Value())
+	L.Push(vm.Number(0))
 	return 3
 }
 
 // ipairsNext is the iterator function that ipairs returns.
-func (m *Machine) ipairsNext(L *vm.LState) int {
+func (m *Machine) ipairsNext(L *vm.Stack) int {
 	i := argInt(L, 2) + 1
-	value := m.unwrapFrozen(argTable(L, 1)).RawGet(vm.LNumber(i))
-	if value == vm.LNil {
+	value := m.unwrapFrozen(argTable(L, 1)).Get(vm.Number(i))
+	if value.IsNil() {
 		return 0
 	}
-	L.Push(vm.LNumber(i))
+	L.Push(vm.Number(i))
 	L.Push(value)
 	return 2
 }
 
-func (m *Machine) loadString(L *vm.LState) int {
+func (m *Machine) loadString(L *vm.Stack) int {
 	text := argString(L, 1)
 	return m.loadText(L, text, optionalString(L, 2, text))
 }
 
-func (m *Machine) load(L *vm.LState) int {
+func (m *Machine) load(L *vm.Stack) int {
 	reader := argFunction(L, 1)
 	name := optionalString(L, 2, "=(load)")
 	var text strings.Builder
 	for {
-		L.Push(reader)
-		L.Call(0, 1)
-		piece := L.Get(-1)
-		L.Pop(1)
+		piece := L.Apply(reader.Value())
 		s, ok := asString(piece)
-		if !ok && piece != vm.LNil {
+		if !ok && !piece.IsNil() {
 			fail(L, "reader function must return a string")
 		}
 		if s == "" {
@@ -73,18 +70,18 @@ func (m *Machine) load(L *vm.LState) int {
 
 const bytecodeSignature = "\x1bLua" // returned by string.dump; cannot be loaded
 
-func (m *Machine) loadText(L *vm.LState, text, name string) int {
+func (m *Machine) loadText(L *vm.Stack, text, name string) int {
 	m.chargeSteps(L, 10*len(text))
 	chunk := chunkName(name)
 	if strings.HasPrefix(text, bytecodeSignature[:1]) {
-		L.Push(vm.LNil)
-		L.Push(vm.LString(chunk + ": compiled code cannot be loaded"))
+		L.Push(vm.Nil)
+		L.Push(vm.String(chunk + ": compiled code cannot be loaded"))
 		return 2
 	}
 	main, _, err := m.dialect.compile(text, chunk)
 	if err != nil {
-		L.Push(vm.LNil)
-		L.Push(vm.LString(err.Error()))
+		L.Push(vm.Nil)
+		L.Push(vm.String(err.Error()))
 		return 2
 	}
 	L.Push(m.function(L, main))
@@ -105,50 +102,48 @@ func chunkName(name string) string {
 }
 
 // environmentOf returns argument 1 if it is a function, and otherwise the function at the given stack level.
-func environmentOf(L *vm.LState, level int) *vm.LFunction {
-	if f, ok := L.Get(1).(*vm.LFunction); ok {
+func environmentOf(L *vm.Stack, level int) *vm.Function {
+	if f, ok := L.Get(1).Function(); ok {
 		return f
 	}
 	if level < 0 {
 		argumentError(L, 1, "level must be non-negative")
 	}
-	frame, ok := L.GetStack(level)
+	frame, ok := L.Level(level)
 	if !ok {
 		argumentError(L, 1, "invalid level")
 	}
-	v, _ := L.GetInfo("f", frame, nil)
-	f, _ := v.(*vm.LFunction)
-	return f
+	return frame.Function
 }
 
-func getEnvironment(L *vm.LState) int {
+func getEnvironment(L *vm.Stack) int {
 	f := environmentOf(L, optionalLevel(L))
-	if f == nil || f.IsG {
-		L.Push(L.Env)
+	if f.Go != nil {
+		L.Push(L.Env.Value())
 	} else {
-		L.Push(f.Env)
+		L.Push(f.Env.Value())
 	}
 	return 1
 }
 
-func optionalLevel(L *vm.LState) int {
-	if _, ok := L.Get(1).(*vm.LFunction); ok {
+func optionalLevel(L *vm.Stack) int {
+	if _, ok := L.Get(1).Function(); ok {
 		return 0
 	}
 	return optionalInt(L, 1, 1)
 }
 
-func setEnvironment(L *vm.LState) int {
+func setEnvironment(L *vm.Stack) int {
 	t := argTable(L, 2)
 	if level, ok := asNumber(L.Get(1)); ok && level == 0 {
 		L.Env = t // until the end of the run
 		return 0
 	}
 	f := environmentOf(L, optionalLevel(L))
-	if f == nil || f.IsG {
+	if f.Go != nil {
 		fail(L, "'setfenv' cannot change environment of given object")
 	}
 	f.Env = t
-	L.Push(f)
+	L.Push(f.Value())
 	return 1
 }

@@ -3,7 +3,7 @@ package lua
 import (
 	"math"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // jsonSettings holds the cjson options. In Redis they last until the server exits; here they last for one run.
@@ -31,7 +31,7 @@ func (m *Machine) jsonLibrary() []libraryFunc {
 	return []libraryFunc{
 		{"encode", m.jsonEncode},
 		{"decode", m.jsonDecode},
-		{"encode_sparse_array", func(L *vm.LState) int {
+		{"encode_sparse_array", func(L *vm.Stack) int {
 			checkMaxArgs(L, 3)
 			setBool(L, 1, &m.json.sparseConvert)
 			setNumber(L, 2, &m.json.sparseRatio, 0, math.MaxInt32)
@@ -40,16 +40,16 @@ func (m *Machine) jsonLibrary() []libraryFunc {
 		}},
 		{"encode_max_depth", m.jsonDepth(func(s *jsonSettings) *int { return &s.encodeDepth })},
 		{"decode_max_depth", m.jsonDepth(func(s *jsonSettings) *int { return &s.decodeDepth })},
-		{"encode_number_precision", func(L *vm.LState) int {
+		{"encode_number_precision", func(L *vm.Stack) int {
 			checkMaxArgs(L, 1)
 			return setNumber(L, 1, &m.json.precision, 1, 14)
 		}},
-		{"encode_keep_buffer", func(L *vm.LState) int {
+		{"encode_keep_buffer", func(L *vm.Stack) int {
 			checkMaxArgs(L, 1)
 			return setBool(L, 1, &m.json.keepBuffer)
 		}},
 		{"encode_invalid_numbers", m.jsonEncodeInvalid},
-		{"decode_invalid_numbers", func(L *vm.LState) int {
+		{"decode_invalid_numbers", func(L *vm.Stack) int {
 			checkMaxArgs(L, 1)
 			return setBool(L, 1, &m.json.decodeInvalid)
 		}},
@@ -61,60 +61,60 @@ func (m *Machine) jsonLibrary() []libraryFunc {
 const jsonArrayField = "__is_cjson_array"
 
 // jsonMarkArrays implements cjson.decode_array_with_array_mt.
-func (m *Machine) jsonMarkArrays(L *vm.LState) int {
+func (m *Machine) jsonMarkArrays(L *vm.Stack) int {
 	checkMaxArgs(L, 1)
 	return setBool(L, 1, &m.json.markArrays)
 }
 
-func (m *Machine) isMarkedArray(t *vm.LTable) bool {
-	metatable, ok := t.Metatable.(*vm.LTable)
-	return ok && m.dialect != Legacy && vm.LVAsBool(m.unwrapFrozen(metatable).RawGetString(jsonArrayField))
+func (m *Machine) isMarkedArray(t *vm.Table) bool {
+	return t.Metatable != nil && m.dialect != Legacy && m.unwrapFrozen(t.Metatable).Field(jsonArrayField).IsTrue()
 }
 
-func checkMaxArgs(L *vm.LState, n int) {
-	if L.GetTop() > n {
+func checkMaxArgs(L *vm.Stack, n int) {
+	if L.Top() > n {
 		argumentError(L, n+1, "found too many arguments")
 	}
 }
 
 // jsonNew implements cjson.new. The copy shares the script's settings with the original.
-func (m *Machine) jsonNew(L *vm.LState) int {
-	t := L.NewTable()
-	m.each(L, m.variables.RawGetString("cjson").(*vm.LTable), func(key, value vm.LValue) { t.RawSet(key, value) })
-	L.Push(t)
+func (m *Machine) jsonNew(L *vm.Stack) int {
+	t := vm.NewTable(0, 0)
+	cjson, _ := m.variables.Field("cjson").Table()
+	m.each(L, cjson, t.Set)
+	L.Push(t.Value())
 	return 1
 }
 
 // jsonDepth returns a function that sets a nesting limit. Values above maxJSONDepth are accepted, but the effective
 // limit stays at maxJSONDepth to protect the stack.
-func (m *Machine) jsonDepth(of func(*jsonSettings) *int) vm.LGFunction {
-	return func(L *vm.LState) int {
+func (m *Machine) jsonDepth(of func(*jsonSettings) *int) vm.GoFunction {
+	return func(L *vm.Stack) int {
 		checkMaxArgs(L, 1)
 		return setNumber(L, 1, of(&m.json), 1, math.MaxInt32)
 	}
 }
 
-func (m *Machine) jsonEncodeInvalid(L *vm.LState) int {
+func (m *Machine) jsonEncodeInvalid(L *vm.Stack) int {
 	checkMaxArgs(L, 1)
-	switch v := L.Get(1).(type) {
-	case *vm.LNilType:
-	case vm.LBool:
+	switch L.Get(1).Type() {
+	case vm.TypeNil:
+	case vm.TypeBoolean:
 		m.json.encodeInvalid = 0
-		if v {
+		if L.Get(1).IsTrue() {
 			m.json.encodeInvalid = 1
 		}
 	default:
 		m.json.encodeInvalid = argOption(L, 1, "off", "on", "null")
 	}
 	if m.json.encodeInvalid == 2 {
-		L.Push(vm.LString("null"))
+		L.Push(vm.String("null"))
 	} else {
-		L.Push(vm.LBool(m.json.encodeInvalid == 1))
+		L.Push(vm.Bool(m.json.encodeInvalid == 1))
 	}
 	return 1
 }
 
-func argOption(L *vm.LState, n int, options ...string) int {
+func argOption(L *vm.Stack, n int, options ...string) int {
 	text := argString(L, n)
 	for i, option := range options {
 		if text == option {
@@ -126,19 +126,19 @@ func argOption(L *vm.LState, n int, options ...string) int {
 }
 
 // setBool updates a setting from argument n, if present, and pushes its current value.
-func setBool(L *vm.LState, n int, setting *bool) int {
-	switch v := L.Get(n).(type) {
-	case *vm.LNilType:
-	case vm.LBool:
-		*setting = bool(v)
+func setBool(L *vm.Stack, n int, setting *bool) int {
+	switch L.Get(n).Type() {
+	case vm.TypeNil:
+	case vm.TypeBoolean:
+		*setting = L.Get(n).IsTrue()
 	default:
 		*setting = argOption(L, n, "off", "on") == 1
 	}
-	L.Push(vm.LBool(*setting))
+	L.Push(vm.Bool(*setting))
 	return 1
 }
 
-func setNumber(L *vm.LState, n int, setting *int, least, most int) int {
+func setNumber(L *vm.Stack, n int, setting *int, least, most int) int {
 	if !isAbsent(L, n) {
 		value := argInt(L, n)
 		if value < least || value > most {
@@ -146,6 +146,6 @@ func setNumber(L *vm.LState, n int, setting *int, least, most int) int {
 		}
 		*setting = value
 	}
-	L.Push(vm.LNumber(*setting))
+	L.Push(vm.Number(*setting))
 	return 1
 }

@@ -5,13 +5,13 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // jsonReader decodes JSON as cjson does.
 type jsonReader struct {
 	m     *Machine
-	L     *vm.LState
+	L     *vm.Stack
 	s     string
 	i     int // offset of the next token
 	depth int
@@ -30,8 +30,8 @@ var jsonKinds = map[byte]string{
 	'\'': "T_STRING", '1': "T_NUMBER", 't': "T_BOOLEAN", 'f': "T_BOOLEAN", 'n': "T_NULL", 'e': "T_END",
 }
 
-func (m *Machine) jsonDecode(L *vm.LState) int {
-	if L.GetTop() != 1 {
+func (m *Machine) jsonDecode(L *vm.Stack) int {
+	if L.Top() != 1 {
 		argumentError(L, 1, "expected 1 argument")
 	}
 	s := argString(L, 1)
@@ -187,14 +187,14 @@ func unicodeEscape(s string) (code rune, length int) {
 	return rune((first&0x3FF)<<10+second&0x3FF) + 0x10000, 12
 }
 
-func (r *jsonReader) value(t jsonToken) vm.LValue {
+func (r *jsonReader) value(t jsonToken) vm.Value {
 	switch t.kind {
 	case '\'':
-		return vm.LString(t.value)
+		return vm.String(t.value)
 	case '1':
-		return vm.LNumber(t.f)
+		return vm.Number(t.f)
 	case 't', 'f':
-		return vm.LBool(t.kind == 't')
+		return vm.Bool(t.kind == 't')
 	case 'n':
 		return r.m.null
 	case '{':
@@ -203,7 +203,7 @@ func (r *jsonReader) value(t jsonToken) vm.LValue {
 		return r.list()
 	}
 	r.syntaxError("value", t)
-	return nil
+	return vm.Nil
 }
 
 func (r *jsonReader) descend() {
@@ -213,14 +213,14 @@ func (r *jsonReader) descend() {
 	}
 }
 
-func (r *jsonReader) object() vm.LValue {
+func (r *jsonReader) object() vm.Value {
 	r.descend()
 	defer func() { r.depth-- }()
 	t := r.next()
 	if t.kind == '}' {
-		return r.L.CreateTable(0, 0)
+		return vm.NewTable(0, 0).Value()
 	}
-	object := r.L.CreateTable(0, 1) // otherwise the first field makes room for 32
+	object := vm.NewTable(0, 0)
 	r.m.beginTable(object)
 	defer r.m.endTable()
 	for {
@@ -231,10 +231,10 @@ func (r *jsonReader) object() vm.LValue {
 		if t = r.next(); t.kind != ':' {
 			r.syntaxError("colon", t)
 		}
-		object.RawSetString(key, r.value(r.next()))
+		object.SetField(key, r.value(r.next()))
 		switch t = r.next(); t.kind {
 		case '}':
-			return object
+			return object.Value()
 		case ',':
 			t = r.next()
 		default:
@@ -243,10 +243,10 @@ func (r *jsonReader) object() vm.LValue {
 	}
 }
 
-func (r *jsonReader) list() vm.LValue {
+func (r *jsonReader) list() vm.Value {
 	r.descend()
 	defer func() { r.depth-- }()
-	list := r.L.CreateTable(1, 0) // otherwise the first element makes room for 32
+	list := vm.NewTable(0, 0)
 	r.m.beginTable(list)
 	defer r.m.endTable()
 	if r.m.json.markArrays {
@@ -254,13 +254,13 @@ func (r *jsonReader) list() vm.LValue {
 	}
 	t := r.next()
 	if t.kind == ']' {
-		return list
+		return list.Value()
 	}
 	for i := 1; ; i++ {
-		r.m.store(r.L, list, vm.LNumber(i), r.value(t))
+		r.m.store(r.L, list, vm.Number(i), r.value(t))
 		switch t = r.next(); t.kind {
 		case ']':
-			return list
+			return list.Value()
 		case ',':
 			t = r.next()
 		default:

@@ -2,20 +2,21 @@ package lua
 
 import (
 	"math"
+	"strconv"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // jsonWriter encodes a value as JSON as cjson does.
 type jsonWriter struct {
 	m       *Machine
-	L       *vm.LState
+	L       *vm.Stack
 	out     []byte
 	counted int
 }
 
-func (m *Machine) jsonEncode(L *vm.LState) int {
-	if L.GetTop() != 1 {
+func (m *Machine) jsonEncode(L *vm.Stack) int {
+	if L.Top() != 1 {
 		argumentError(L, 1, "expected 1 argument")
 	}
 	w := jsonWriter{m: m, L: L}
@@ -25,38 +26,35 @@ func (m *Machine) jsonEncode(L *vm.LState) int {
 	return 1
 }
 
-func (w *jsonWriter) encodeError(v vm.LValue, reason string) {
+func (w *jsonWriter) encodeError(v vm.Value, reason string) {
 	fail(w.L, "Cannot serialise %s: %s", v.Type(), reason)
 }
 
-func (w *jsonWriter) value(v vm.LValue, depth int) {
+func (w *jsonWriter) value(v vm.Value, depth int) {
 	w.m.chargeSteps(w.L, 1)
 	if len(w.out)-w.counted > 1<<16 { // charge for the output in batches
 		w.m.chargeBuffer(w.L, len(w.out)-w.counted)
 		w.counted = len(w.out)
 	}
-	switch v := v.(type) {
-	case vm.LString:
-		w.text(string(v))
-	case vm.LNumber:
+	switch v.Type() {
+	case vm.TypeString:
+		text, _ := v.Text()
+		w.text(text)
+	case vm.TypeNumber:
 		w.number(v)
-	case vm.LBool, *vm.LNilType:
-		if v == vm.LNil {
-			w.out = append(w.out, "null"...)
-		} else {
-			w.out = append(w.out, v.String()...)
-		}
-	case *vm.LTable:
-		w.table(w.m.unwrapFrozen(v), depth+1)
-	default:
-		if v != vm.LValue(w.m.null) {
-			w.encodeError(v, "type not supported")
-		}
+	case vm.TypeBoolean:
+		w.out = strconv.AppendBool(w.out, v.IsTrue())
+	case vm.TypeTable:
+		t, _ := v.Table()
+		w.table(w.m.unwrapFrozen(t), depth+1)
+	case vm.TypeNil, vm.TypeUserdata: // cjson.null is the only userdata
 		w.out = append(w.out, "null"...)
+	default:
+		w.encodeError(v, "type not supported")
 	}
 }
 
-func (w *jsonWriter) table(t *vm.LTable, depth int) {
+func (w *jsonWriter) table(t *vm.Table, depth int) {
 	if depth > min(w.m.json.encodeDepth, maxJSONDepth) {
 		fail(w.L, "Cannot serialise, excessive nesting (%d)", depth)
 	}
@@ -70,22 +68,23 @@ func (w *jsonWriter) table(t *vm.LTable, depth int) {
 			if i > 1 {
 				w.out = append(w.out, ',')
 			}
-			w.value(t.RawGet(vm.LNumber(i)), depth)
+			w.value(t.Get(vm.Number(i)), depth)
 		}
 		w.out = append(w.out, ']')
 		return
 	}
 	w.out = append(w.out, '{')
 	first := true
-	w.m.each(w.L, t, func(key, value vm.LValue) {
+	w.m.each(w.L, t, func(key, value vm.Value) {
 		if !first {
 			w.out = append(w.out, ',')
 		}
 		first = false
-		switch key := key.(type) {
-		case vm.LString:
-			w.text(string(key))
-		case vm.LNumber:
+		switch key.Type() {
+		case vm.TypeString:
+			text, _ := key.Text()
+			w.text(text)
+		case vm.TypeNumber:
 			w.out = append(w.out, '"')
 			w.number(key)
 			w.out = append(w.out, '"')
@@ -99,28 +98,28 @@ func (w *jsonWriter) table(t *vm.LTable, depth int) {
 }
 
 // listLength returns the largest key of t, or 0 if t must be encoded as an object.
-func (w *jsonWriter) listLength(t *vm.LTable) int {
+func (w *jsonWriter) listLength(t *vm.Table) int {
 	largest, count := 0.0, 0
-	for key, _ := w.m.next(w.L, t, vm.LNil); key != vm.LNil; key, _ = w.m.next(w.L, t, key) {
-		k, ok := key.(vm.LNumber)
-		if !ok || k < 1 || math.Floor(float64(k)) != float64(k) {
+	for key, _ := w.m.next(w.L, t, vm.Nil); !key.IsNil(); key, _ = w.m.next(w.L, t, key) {
+		k, ok := key.Number()
+		if !ok || k < 1 || math.Floor(k) != k {
 			return 0
 		}
-		largest = math.Max(largest, float64(k))
+		largest = math.Max(largest, k)
 		count++
 	}
 	s := &w.m.json
 	if s.sparseRatio > 0 && largest > float64(count)*float64(s.sparseRatio) && largest > float64(s.sparseSafe) {
 		if !s.sparseConvert {
-			w.encodeError(t, "excessively sparse array")
+			w.encodeError(t.Value(), "excessively sparse array")
 		}
 		return 0
 	}
 	return int(largest)
 }
 
-func (w *jsonWriter) number(n vm.LNumber) {
-	f := float64(n)
+func (w *jsonWriter) number(n vm.Value) {
+	f, _ := n.Number()
 	if math.IsInf(f, 0) || math.IsNaN(f) {
 		switch w.m.json.encodeInvalid {
 		case 0:

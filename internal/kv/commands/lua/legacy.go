@@ -1,16 +1,15 @@
 package lua
 
 import (
-	"math"
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/parse"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/legacy/compiler"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
-func compileLegacy(text, chunk string) (*vm.FunctionProto, *callAnalysis, error) {
+func compileLegacy(text, chunk string) (*vm.Prototype, *callAnalysis, error) {
 	statements, err := parse.Parse(strings.NewReader(text), chunk)
 	if err != nil {
 		return nil, nil, syntaxError(err, text, chunk)
@@ -24,54 +23,45 @@ func compileLegacy(text, chunk string) (*vm.FunctionProto, *callAnalysis, error)
 }
 
 // legacyOperators returns the upvalues that code of the Legacy dialect calls in place of operators.
-func (m *Machine) legacyOperators(L *vm.LState) map[string]*vm.Upvalue {
+func (m *Machine) legacyOperators(L *vm.Stack) map[string]*vm.Upvalue {
 	upvalues := map[string]*vm.Upvalue{}
-	for name, f := range map[string]vm.LGFunction{
+	for name, f := range map[string]vm.GoFunction{
 		compiler.Concat: m.concat, compiler.Set: m.set,
 		compiler.Power: compute("__pow", pow), compiler.Modulo: compute("__mod", modulo),
 		compiler.Key: m.key, compiler.Bound: bound, compiler.Extend: m.extend,
 	} {
-		cell := &vm.Upvalue{}
-		cell.Close()
-		cell.SetValue(L.NewFunction(f))
-		upvalues[name] = cell
+		upvalues[name] = vm.NewUpvalue(L.NewFunction(f).Value())
 	}
 	return upvalues
 }
 
 // key validates and charges for a key in a table constructor, which the interpreter then stores itself.
-func (m *Machine) key(L *vm.LState) int {
-	switch k := L.Get(1).(type) {
-	case vm.LNumber:
-		if math.IsNaN(float64(k)) {
-			fail(L, "table index is NaN")
-		}
-		if k > compiler.MaxUncheckedKey && k <= maxArray {
-			m.chargeBytes(L, int(k)*slotBytes)
-		}
-	case *vm.LNilType:
-		fail(L, "table index is nil")
+func (m *Machine) key(L *vm.Stack) int {
+	checkKey(L, L.Get(1))
+	k, _ := L.Get(1).Number()
+	if k > compiler.MaxUncheckedKey && k <= vm.MaxIndex {
+		m.chargeBytes(L, int(k)*slotBytes)
 	}
 	return 1
 }
 
 // extend adds values to the list in a table, and returns the table.
-func (m *Machine) extend(L *vm.LState) int {
+func (m *Machine) extend(L *vm.Stack) int {
 	t := argTable(L, 1)
 	length := t.Len()
-	for i := 2; i <= L.GetTop(); i++ {
+	for i := 2; i <= L.Top(); i++ {
 		m.storeAt(L, t, length+i-1, L.Get(i))
 	}
-	L.Push(t)
+	L.Push(t.Value())
 	return 1
 }
 
 // bound converts a bound of a numeric for loop to a number.
-func bound(L *vm.LState) int {
+func bound(L *vm.Stack) int {
 	f, ok := asNumber(L.Get(1))
 	if !ok {
-		fail(L, "'for' %s must be a number", L.Get(2))
+		fail(L, "'for' %s must be a number", argString(L, 2))
 	}
-	L.Push(vm.LNumber(f))
+	L.Push(vm.Number(f))
 	return 1
 }

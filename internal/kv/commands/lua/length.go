@@ -3,7 +3,7 @@ package lua
 import (
 	"math/bits"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // tableLayout models how the reference implementation would store a table with holes. The language lets # return any index that
@@ -21,28 +21,36 @@ type tableLayout struct {
 	keys [22]int
 }
 
-var layoutKey = &vm.LUserData{Metatable: vm.LNil}
+var layoutKey = new(vm.Object).Userdata()
 
-func layoutOf(t *vm.LTable) *tableLayout {
-	if holder, ok := t.RawGetH(layoutKey).(*vm.LUserData); ok {
-		return holder.Value.(*tableLayout)
+func layoutOf(t *vm.Table) *tableLayout {
+	if t.IsList() {
+		return nil
+	}
+	return findLayout(t)
+}
+
+func findLayout(t *vm.Table) *tableLayout {
+	if holder, ok := t.Get(layoutKey).Object(); ok {
+		return holder.Data.(*tableLayout)
 	}
 	return nil
 }
 
 // addLayout gives a table the layout that it would have if it had grown one key at a time.
-func (m *Machine) addLayout(L *vm.LState, t *vm.LTable) *tableLayout {
+func (m *Machine) addLayout(L *vm.Stack, t *vm.Table) *tableLayout {
 	l, listed := &tableLayout{}, t.Len()
-	t.ForEach(func(key, _ vm.LValue) {
-		if n, ok := key.(vm.LNumber); ok && n >= 1 && n <= vm.LNumber(listed) && n == vm.LNumber(int(n)) {
-			l.count(int(n), 1)
+	for key := range t.All {
+		if index, ok := vm.ListIndex(key); ok {
+			l.count(index, 1)
 		} else {
 			l.otherKeys++
 		}
-	})
+	}
 	m.chargeSteps(L, tableSteps+(listed+l.otherKeys)/8)
 	l.rehash()
-	t.RawSetH(layoutKey, &vm.LUserData{Value: l, Metatable: vm.LNil})
+	holder := &vm.Object{Data: l}
+	t.Set(layoutKey, holder.Userdata())
 	return l
 }
 
@@ -71,18 +79,18 @@ func (l *tableLayout) rehash() {
 }
 
 // noteStore updates a table's layout before t[index] is set. last is the table's largest list index.
-func (m *Machine) noteStore(L *vm.LState, t *vm.LTable, index, last int, value vm.LValue) {
+func (m *Machine) noteStore(L *vm.Stack, t *vm.Table, index, last int, value vm.Value) {
 	l := layoutOf(t)
 	if l == nil {
-		if index <= last+1 || value == vm.LNil {
+		if index <= last+1 || value.IsNil() {
 			return
 		}
 		l = m.addLayout(L, t)
 	}
-	switch present := t.RawGetInt(index) != vm.LNil; {
-	case present && value == vm.LNil:
+	switch present := !t.At(index).IsNil(); {
+	case present && value.IsNil():
 		l.count(index, -1)
-	case !present && value != vm.LNil:
+	case !present && !value.IsNil():
 		if l.count(index, 1); index > l.array {
 			if l.hashUsed++; l.hashUsed > l.hashSlots {
 				l.rehash()
@@ -93,12 +101,13 @@ func (m *Machine) noteStore(L *vm.LState, t *vm.LTable, index, last int, value v
 
 // listItems stores positional items of a table constructor. Its arguments are the table, the number of earlier items, and
 // the items.
-func (m *Machine) listItems(L *vm.LState) int {
-	t, before, n := L.Get(1).(*vm.LTable), int(L.Get(2).(vm.LNumber)), L.GetTop()-2
+func (m *Machine) listItems(L *vm.Stack) int {
+	t, before := argTable(L, 1), argInt(L, 2)
+	n := L.Top() - 2
 	m.chargeSteps(L, n/8)
 	l := layoutOf(t)
 	for i := 1; i <= n && l == nil; i++ {
-		if L.Get(2+i) == vm.LNil {
+		if L.Get(2 + i).IsNil() {
 			l = m.addLayout(L, t)
 		}
 	}
@@ -112,20 +121,21 @@ func (m *Machine) listItems(L *vm.LState) int {
 }
 
 // length returns #t.
-func (m *Machine) length(t *vm.LTable) int {
+func (m *Machine) length(t *vm.Table) int {
 	l := layoutOf(t)
 	if l == nil {
 		return t.Len()
 	}
 	// Binary search for an index followed by nil, between one that has a value (or 0) and one that does not.
 	present, absent := 0, l.array
-	if l.array == 0 || t.RawGetInt(l.array) != vm.LNil {
-		for present, absent = l.array, l.array+1; t.RawGetInt(absent) != vm.LNil; {
+	if l.array == 0 || !t.At(l.array).IsNil() {
+		for present, absent = l.array, l.array+1; !t.At(absent).IsNil(); {
 			present, absent = absent, 2*absent
 		}
 	}
 	for absent-present > 1 {
-		if middle := (present + absent) / 2; t.RawGetInt(middle) == vm.LNil {
+		middle := (present + absent) / 2
+		if t.At(middle).IsNil() {
 			absent = middle
 		} else {
 			present = middle
@@ -136,10 +146,10 @@ func (m *Machine) length(t *vm.LTable) int {
 
 // canShiftAtOnce reports whether list elements can be moved without updating a layout. It drops the layout of a table
 // whose holes have all been filled.
-func canShiftAtOnce(t *vm.LTable) bool {
+func canShiftAtOnce(t *vm.Table) bool {
 	l := layoutOf(t)
 	if l != nil && l.indexes() == t.Len() {
-		t.RawSetH(layoutKey, vm.LNil)
+		t.Set(layoutKey, vm.Nil)
 		return true
 	}
 	return l == nil

@@ -1,23 +1,17 @@
 package lua
 
 import (
-	"sync"
-
-	vm "github.com/yuin/gopher-lua"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
 )
 
 const (
-	callDepth        = 8192 // maximum call depth
-	protectedDepth   = 2048 // maximum call depth inside pcall
-	maxIdleStacks    = 4    // stacks kept for the next run
-	initialRegisters = 8 << 10
-	maxRegisters     = 512 << 10
-	// maxArray is the largest index in a table's array part. gopher-lua allocates every slot up to the largest such
-	// index, and stores larger keys in the hash part.
-	maxArray = 1 << 20
+	callDepth      = 8192 // maximum call depth
+	protectedDepth = 2048 // maximum call depth inside pcall
+	maxIdleStacks  = 4    // stacks kept for the next run
 )
 
 // Env is the environment of one script run.
@@ -48,69 +42,65 @@ type Env struct {
 	Allowed func(args [][]byte) (allowed, known bool)
 }
 
-// Machine runs one program at a time. Building one takes about 0.1 ms and 1 MiB, so machines should be reused. No
+// Machine runs one program at a time. Building one takes about 0.1 ms, so machines should be reused. No
 // script state carries over between runs.
 type Machine struct {
-	dialect Dialect      // the dialect it was built for
-	stacks  []*vm.LState // the main stack, then one for each protected call
-	level   int          // number of stacks in use
+	dialect Dialect // the dialect it was built for
+	world   vm.World
+	stacks  []*vm.Stack // the main stack, then one for each protected call
+	level   int         // number of stacks in use
 	env     *Env
-	caller  *vm.LState // the stack of the latest redis.call
+	caller  *vm.Stack // the stack of the latest redis.call
 	meter   meter
 	// unfinished holds the tables that a decoder is filling, which the script cannot reach yet.
-	unfinished []*vm.LTable
+	unfinished []*vm.Table
 
-	globals        *vm.LTable // _G as scripts see it: a frozen view
-	variables      *vm.LTable // contents of globals
-	loadingGlobals *vm.LTable // contents of globals while a library registers its functions
-	frozen         map[*vm.LTable]*vm.LTable
+	globals        *vm.Table // _G as scripts see it: a frozen view
+	variables      *vm.Table // contents of globals
+	loadingGlobals *vm.Table // contents of globals while a library registers its functions
+	frozen         map[*vm.Table]*vm.Table
 	hidden         map[string]*vm.Upvalue
-	null           *vm.LUserData // cjson.null
-	jsonArray      *vm.LTable    // the metatable of decoded arrays, if the script asks for one
+	null           vm.Value  // cjson.null
+	jsonArray      *vm.Table // the metatable of decoded arrays, if the script asks for one
 
-	metatableProxies map[vm.LValue]*vm.LTable // by __index
+	metatableProxies map[any]*vm.Table // by __index
 
 	coroutines   scheduler
 	random       uint64
 	json         jsonSettings
 	respVersion  uint8 // protocol version of replies to redis.call
-	addresses    map[vm.LValue]int
+	addresses    map[any]int
 	registered   []registration
 	registeredAt map[string]int // indexes in registered, by lower-case name
 	registering  bool           // redis.register_function is allowed
 	prepared     preparedFunctions
 
-	body       func(L *vm.LState) // body of the current run
-	entry      *vm.LFunction
-	traced     *vm.LFunction // callTraced
-	ipairsIter *vm.LFunction // the iterator that ipairs returns
+	body       func(L *vm.Stack) // body of the current run
+	entry      *vm.Function
+	outermost  *vm.Function // see callFirst
+	ipairsIter *vm.Function // the iterator that ipairs returns
 	commands   commandBuffer
 }
 
-var limitArrays = sync.OnceFunc(func() { vm.MaxArrayIndex = maxArray + 1 })
-
 // New returns a new Machine.
-func New() *Machine {
-	limitArrays()
-	return &Machine{}
-}
+func New() *Machine { return &Machine{} }
 
 // Run executes a script and appends its reply, which may be an error reply. The result is non-nil only if the script
 // exceeded a limit. In that case the reply says so, and the caller must roll back the script's writes.
 func (m *Machine) Run(p *Program, env *Env, reply *command.Reply) *Stopped {
-	return m.run(p.dialect, env, reply, func(L *vm.LState) {
-		m.variables.RawSetString("KEYS", m.list(L, env.Keys))
-		m.variables.RawSetString("ARGV", m.list(L, env.Args))
+	return m.run(p.dialect, env, reply, func(L *vm.Stack) {
+		m.variables.SetField("KEYS", m.list(L, env.Keys))
+		m.variables.SetField("ARGV", m.list(L, env.Args))
 		L.Push(m.function(L, p.main))
 		L.Call(0, 1)
-		m.writeReply(L, L.Get(-1), reply)
+		m.writeReply(L, L.Last(), reply)
 	})
 }
 
 // Steps returns the steps of the last run, up to its limit.
-func (m *Machine) Steps() int64 { return min(m.meter.steps, m.meter.maxSteps) }
+func (m *Machine) Steps() int64 { return min(m.meter.Steps, m.meter.maxSteps) }
 
-func (m *Machine) run(dialect Dialect, env *Env, reply *command.Reply, body func(L *vm.LState)) *Stopped {
+func (m *Machine) run(dialect Dialect, env *Env, reply *command.Reply, body func(L *vm.Stack)) *Stopped {
 	before := len(reply.Buf)
 	if err := m.execute(dialect, env, body); err != nil {
 		reply.Buf = reply.Buf[:before]
@@ -119,8 +109,8 @@ func (m *Machine) run(dialect Dialect, env *Env, reply *command.Reply, body func
 	return m.meter.stopped
 }
 
-// execute runs body in protected mode, returning any Lua error or Go panic as an error.
-func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.LState)) error {
+// execute runs body in protected mode, and returns any Lua error or Go panic.
+func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.Stack)) *failure {
 	if len(m.stacks) == 0 || m.dialect != dialect {
 		m.dialect = dialect
 		m.build()
@@ -136,9 +126,9 @@ func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.LState)) er
 	m.random = randomState(env.Seed)
 	m.json = defaultJSON
 	m.respVersion = 2
-	m.meter.start(steps, bytes, env.Budget, m.measureMemory)
+	m.meter.start(steps, bytes, env.Budget)
 	m.stacks[0].Env = m.globals
-	_, err := m.protect(m.entry)
+	err := m.protect(m.entry.Value(), nil, nil)
 	m.reset()
 	return err
 }
@@ -154,67 +144,81 @@ func (m *Machine) reset() {
 		return
 	}
 	m.stacks = m.stacks[:min(len(m.stacks), maxIdleStacks)]
-	m.variables.RawSetString("KEYS", vm.LNil)
-	m.variables.RawSetString("ARGV", vm.LNil)
+	m.variables.SetField("KEYS", vm.Nil)
+	m.variables.SetField("ARGV", vm.Nil)
 }
 
 func (m *Machine) build() {
-	L := vm.NewState(vm.Options{
-		SkipOpenLibs: true, CallStackSize: callDepth,
-		RegistrySize: initialRegisters, RegistryMaxSize: maxRegisters, RegistryGrowStep: initialRegisters,
-	})
-	m.meter.machine = m
+	m.world = vm.World{Host: m, Meter: &m.meter.Meter}
+	m.meter.measure = m.measureMemory
 	m.prepared = preparedFunctions{}
-	L.SetContext(&m.meter)
-	L.Options.RegistrySize = 256 // for stacks created later
-	m.stacks = []*vm.LState{L}
-	m.traced = L.NewFunction(callTraced)
-	m.frozen, m.metatableProxies = map[*vm.LTable]*vm.LTable{}, map[vm.LValue]*vm.LTable{}
-	m.entry = L.NewFunction(func(L *vm.LState) int {
+	L := m.world.NewStack(callDepth)
+	L.Env = vm.NewTable(0, 0)
+	m.stacks = []*vm.Stack{L}
+	m.outermost = L.NewFunction(callFirst)
+	m.frozen, m.metatableProxies = map[*vm.Table]*vm.Table{}, map[any]*vm.Table{}
+	m.entry = L.NewFunction(func(L *vm.Stack) int {
 		m.body(L)
 		return 0
 	})
 	m.ipairsIter = L.NewFunction(m.ipairsNext)
 	m.hidden = m.legacyOperators(L)
-	m.null = &vm.LUserData{Metatable: vm.LNil}
+	m.null = new(vm.Object).Userdata()
 	m.openLibraries()
 }
 
-// function returns a closure for the main function of a program.
-func (m *Machine) function(L *vm.LState, main *vm.FunctionProto) *vm.LFunction {
-	f := L.NewFunctionFromProto(main)
-	for i, name := range main.DbgUpvalues {
-		f.Upvalues[i] = m.hidden[name]
+// CheckLimits implements vm.Host.
+func (m *Machine) CheckLimits() error {
+	if m.meter.checkLimits(0) {
+		return nil
 	}
-	return f
+	return m.meter.stopped
 }
 
-func (m *Machine) list(L *vm.LState, items [][]byte) *vm.LTable {
-	t := L.CreateTable(len(items), 0)
-	for i, item := range items {
-		m.chargeBytes(L, len(item))
-		t.RawSetInt(i+1, vm.LString(item))
+// function returns a closure for the main function of a program.
+func (m *Machine) function(L *vm.Stack, main *vm.Prototype) vm.Value {
+	f := &vm.Function{Prototype: main, Env: L.Env}
+	for _, name := range main.Upvalues {
+		f.Upvalues = append(f.Upvalues, m.hidden[name])
 	}
-	return t
+	return f.Value()
+}
+
+// list returns KEYS or ARGV. Its strings share one allocation.
+func (m *Machine) list(L *vm.Stack, items [][]byte) vm.Value {
+	size := 0
+	for _, item := range items {
+		m.chargeBytes(L, len(item))
+		size += len(item)
+	}
+	var text strings.Builder
+	text.Grow(size)
+	t := vm.NewTable(len(items), 0)
+	for i, item := range items {
+		from := text.Len()
+		text.Write(item)
+		t.SetAt(i+1, vm.String(text.String()[from:]))
+	}
+	return t.Value()
 }
 
 // chargeSteps charges for work done in Go and stops the script if it exceeds a limit.
-func (m *Machine) chargeSteps(L *vm.LState, steps int) {
+func (m *Machine) chargeSteps(L *vm.Stack, steps int) {
 	if !m.meter.chargeSteps(int64(steps)) {
-		L.Error(vm.LString(m.meter.stopped.Error()), 0)
+		vm.Raise(vm.String(m.meter.stopped.Error()))
 	}
 }
 
 // chargeBytes charges for a string before it is allocated, both its memory and the steps to build it.
-func (m *Machine) chargeBytes(L *vm.LState, bytes int) {
+func (m *Machine) chargeBytes(L *vm.Stack, bytes int) {
 	if !m.meter.chargeBytes(int64(bytes)) || !m.meter.chargeSteps(int64(bytes)/64) {
-		L.Error(vm.LString(m.meter.stopped.Error()), 0)
+		vm.Raise(vm.String(m.meter.stopped.Error()))
 	}
 }
 
 // chargeBuffer charges for the growth of a buffer under construction. The caller subtracts the bytes from meter.buffers
 // when it is done; if an error is raised, protect does so.
-func (m *Machine) chargeBuffer(L *vm.LState, bytes int) {
+func (m *Machine) chargeBuffer(L *vm.Stack, bytes int) {
 	m.chargeBytes(L, bytes)
 	const mib = 20
 	if (m.meter.buffers+int64(bytes))>>mib != m.meter.buffers>>mib { // a growing buffer is copied now and then
@@ -224,7 +228,7 @@ func (m *Machine) chargeBuffer(L *vm.LState, bytes int) {
 }
 
 // beginTable makes a table count toward the memory limit while it is filled, until a deferred call of endTable.
-func (m *Machine) beginTable(t *vm.LTable) { m.unfinished = append(m.unfinished, t) }
+func (m *Machine) beginTable(t *vm.Table) { m.unfinished = append(m.unfinished, t) }
 
 func (m *Machine) endTable() {
 	last := len(m.unfinished) - 1
@@ -233,7 +237,7 @@ func (m *Machine) endTable() {
 }
 
 // pushBytes charges for text and pushes it as a string.
-func (m *Machine) pushBytes(L *vm.LState, text []byte) {
+func (m *Machine) pushBytes(L *vm.Stack, text []byte) {
 	m.chargeBytes(L, len(text))
-	L.Push(vm.LString(text))
+	L.Push(vm.String(string(text)))
 }

@@ -3,7 +3,7 @@ package lua
 import (
 	"math"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 func (m *Machine) mathLibrary() []libraryFunc {
@@ -40,56 +40,56 @@ func (m *Machine) mathLibrary() []libraryFunc {
 	}
 }
 
-func function1(f func(float64) float64) vm.LGFunction {
-	return func(L *vm.LState) int {
-		L.Push(vm.LNumber(f(argNumber(L, 1))))
+func function1(f func(float64) float64) vm.GoFunction {
+	return func(L *vm.Stack) int {
+		L.Push(vm.Number(f(argNumber(L, 1))))
 		return 1
 	}
 }
 
-func function2(f func(a, b float64) float64) vm.LGFunction {
-	return func(L *vm.LState) int {
+func function2(f func(a, b float64) float64) vm.GoFunction {
+	return func(L *vm.Stack) int {
 		b := argNumber(L, 2) // C compilers evaluate the last argument first
-		L.Push(vm.LNumber(f(argNumber(L, 1), b)))
+		L.Push(vm.Number(f(argNumber(L, 1), b)))
 		return 1
 	}
 }
 
-func extreme(better func(a, b float64) bool) vm.LGFunction {
-	return func(L *vm.LState) int {
+func extreme(better func(a, b float64) bool) vm.GoFunction {
+	return func(L *vm.Stack) int {
 		best := argNumber(L, 1)
-		for i := 2; i <= L.GetTop(); i++ {
+		for i := 2; i <= L.Top(); i++ {
 			if f := argNumber(L, i); better(f, best) {
 				best = f
 			}
 		}
-		L.Push(vm.LNumber(best))
+		L.Push(vm.Number(best))
 		return 1
 	}
 }
 
-func mathFrexp(L *vm.LState) int {
+func mathFrexp(L *vm.Stack) int {
 	fraction, exponent := math.Frexp(argNumber(L, 1))
-	L.Push(vm.LNumber(fraction))
-	L.Push(vm.LNumber(exponent))
+	L.Push(vm.Number(fraction))
+	L.Push(vm.Number(exponent))
 	return 2
 }
 
-func mathLdexp(L *vm.LState) int {
+func mathLdexp(L *vm.Stack) int {
 	exponent := argInt(L, 2)
-	L.Push(vm.LNumber(math.Ldexp(argNumber(L, 1), exponent)))
+	L.Push(vm.Number(math.Ldexp(argNumber(L, 1), exponent)))
 	return 1
 }
 
-func mathModf(L *vm.LState) int {
+func mathModf(L *vm.Stack) int {
 	f := argNumber(L, 1)
 	whole := math.Trunc(f)
 	fraction := f - whole
 	if math.IsInf(f, 0) {
 		fraction = 0
 	}
-	L.Push(vm.LNumber(whole))
-	L.Push(vm.LNumber(math.Copysign(fraction, f)))
+	L.Push(vm.Number(whole))
+	L.Push(vm.Number(math.Copysign(fraction, f)))
 	return 2
 }
 
@@ -105,18 +105,18 @@ func randomState(seed uint64) uint64 {
 	return (seed ^ seed>>29) & (1<<48 - 1)
 }
 
-func (m *Machine) mathRandomSeed(L *vm.LState) int {
+func (m *Machine) mathRandomSeed(L *vm.Stack) int {
 	m.random = uint64(uint32(argInteger(L, 1)))<<16 | 0x330E
 	return 0
 }
 
-func (m *Machine) mathRandom(L *vm.LState) int {
+func (m *Machine) mathRandom(L *vm.Stack) int {
 	m.random = (m.random*0x5DEECE66D + 11) & (1<<48 - 1)
 	r := float64(m.random>>17%maxRandom) / maxRandom
 	low, high := 1, 0
-	switch L.GetTop() {
+	switch L.Top() {
 	case 0:
-		L.Push(vm.LNumber(r))
+		L.Push(vm.Number(r))
 		return 1
 	case 1:
 		high = argInt(L, 1)
@@ -126,8 +126,8 @@ func (m *Machine) mathRandom(L *vm.LState) int {
 		fail(L, "wrong number of arguments")
 	}
 	if low > high {
-		argumentError(L, L.GetTop(), "interval is empty")
+		argumentError(L, L.Top(), "interval is empty")
 	}
-	L.Push(vm.LNumber(math.Floor(r*float64(high-low+1)) + float64(low)))
+	L.Push(vm.Number(math.Floor(r*float64(high-low+1)) + float64(low)))
 	return 1
 }

@@ -3,7 +3,8 @@ package lua
 import (
 	"fmt"
 	"math"
-	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 const (
@@ -41,18 +42,15 @@ func (s *Stopped) Error() string {
 		"read and build less in one script", s.Bytes>>20)
 }
 
-// meter enforces a script's step and memory limits. It implements context.Context because the interpreter calls Done
-// before each instruction.
+// meter enforces a script's step and memory limits.
 //
 // Memory is estimated as the script runs: strings by their length and everything else by steps. Reachable memory is
 // measured only when the estimate reaches the limit, and the script continues if the measurement is within it.
 type meter struct {
-	machine   *Machine // see machineOf
-	steps     int64
+	vm.Meter  // CheckAt is the minimum of maxSteps, measureAt and reserveAt
 	maxSteps  int64
 	maxBytes  int64
 	measureAt int64 // step at which memory is next measured
-	checkAt   int64 // minimum of maxSteps, measureAt and reserveAt
 	buffers   int64 // bytes in buffers under construction
 	measure   func() (bytes, steps int64)
 	stopped   *Stopped
@@ -69,18 +67,18 @@ type Budget interface {
 	ReserveWork(more, most int64) bool
 }
 
-func (m *meter) start(steps, bytes int64, budget Budget, measure func() (bytes, steps int64)) {
-	*m = meter{machine: m.machine, maxSteps: steps, maxBytes: bytes, measure: measure, measureAt: bytes / bytesPerStep}
+func (m *meter) start(steps, bytes int64, budget Budget) {
+	*m = meter{maxSteps: steps, maxBytes: bytes, measure: m.measure, measureAt: bytes / bytesPerStep}
 	if m.reserveAt = math.MaxInt64; budget != nil {
 		m.budget, m.reserveAt = budget, firstReservation/usualStepBytes
 	}
-	m.checkAt = min(m.maxSteps, m.measureAt, m.reserveAt)
+	m.CheckAt = min(m.maxSteps, m.measureAt, m.reserveAt)
 }
 
 // reserve extends the reservation to cover the script's estimated usage and reports whether the script may continue.
 func (m *meter) reserve() bool {
 	most := m.maxBytes + m.maxBytes/2 // allow for garbage from growing tables and strings
-	for m.steps >= m.reserveAt {
+	for m.Steps >= m.reserveAt {
 		covered := max(m.reserved, firstReservation)
 		total := min(4*covered, most)
 		if !m.budget.ReserveWork(total-m.reserved, most) {
@@ -93,27 +91,10 @@ func (m *meter) reserve() bool {
 	return true
 }
 
-var closedChan = func() <-chan struct{} {
-	c := make(chan struct{})
-	close(c)
-	return c
-}()
-
-// Done counts a step and returns a closed channel if the script must stop.
-func (m *meter) Done() <-chan struct{} {
-	if m.steps++; m.steps < m.checkAt {
-		return nil
-	}
-	if m.checkLimits(0) {
-		return nil
-	}
-	return closedChan
-}
-
 // chargeSteps adds steps and reports whether the script may continue.
 func (m *meter) chargeSteps(steps int64) bool {
-	m.steps += steps
-	return m.steps < m.checkAt || m.checkLimits(0)
+	m.Steps += steps
+	return m.Steps < m.CheckAt || m.checkLimits(0)
 }
 
 // chargeBytes charges for a string before it is allocated and reports whether the script may continue.
@@ -124,8 +105,8 @@ func (m *meter) chargeBytes(bytes int64) bool {
 	}
 	m.measureAt -= bytes / bytesPerStep
 	m.reserveAt -= bytes / usualStepBytes
-	m.checkAt = min(m.checkAt, m.measureAt, m.reserveAt)
-	return m.steps < m.checkAt || m.checkLimits(bytes)
+	m.CheckAt = min(m.CheckAt, m.measureAt, m.reserveAt)
+	return m.Steps < m.CheckAt || m.checkLimits(bytes)
 }
 
 // checkLimits is the slow path of the limit checks. It reports whether the script may continue and allocate more bytes.
@@ -134,7 +115,7 @@ func (m *meter) checkLimits(more int64) bool {
 	if m.stopped != nil {
 		return false
 	}
-	if m.steps >= m.maxSteps {
+	if m.Steps >= m.maxSteps {
 		m.stop(&Stopped{Steps: m.maxSteps})
 		return false
 	}
@@ -142,18 +123,18 @@ func (m *meter) checkLimits(more int64) bool {
 		m.stop(&Stopped{Bytes: m.maxBytes})
 		return false
 	}
-	if m.steps >= m.measureAt {
+	if m.Steps >= m.measureAt {
 		held, steps := m.measure()
 		held += m.buffers + more
-		m.steps += steps
+		m.Steps += steps
 		if held > m.maxBytes {
 			m.stop(&Stopped{Bytes: m.maxBytes})
 			return false
 		}
 		// Leave a minimum interval, so that a script near its limit is not measured constantly.
-		m.measureAt = m.steps + max(m.maxBytes-held, m.maxBytes/8)/bytesPerStep
+		m.measureAt = m.Steps + max(m.maxBytes-held, m.maxBytes/8)/bytesPerStep
 	}
-	m.checkAt = min(m.maxSteps, m.measureAt, m.reserveAt)
+	m.CheckAt = min(m.maxSteps, m.measureAt, m.reserveAt)
 	return true
 }
 
@@ -162,17 +143,17 @@ type usage struct{ steps, measureEarlier, reserveEarlier int64 }
 
 // usageSince returns false if a limit has been checked meanwhile, because the effect of that depends on the limits.
 func (m *meter) usageSince(before *meter) (_ usage, ok bool) {
-	return usage{m.steps - before.steps, before.measureAt - m.measureAt, before.reserveAt - m.reserveAt}, m.checks == before.checks
+	return usage{m.Steps - before.Steps, before.measureAt - m.measureAt, before.reserveAt - m.reserveAt}, m.checks == before.checks
 }
 
 // repeat has the effect of running code with the given usage. If that would check a limit, it does nothing and returns false.
 func (m *meter) repeat(u usage) bool {
 	next := *m
-	next.steps += u.steps
+	next.Steps += u.steps
 	next.measureAt -= u.measureEarlier
 	next.reserveAt -= u.reserveEarlier
-	next.checkAt = min(next.checkAt, next.measureAt, next.reserveAt)
-	if next.steps >= next.checkAt {
+	next.CheckAt = min(next.CheckAt, next.measureAt, next.reserveAt)
+	if next.Steps >= next.CheckAt {
 		return false
 	}
 	*m = next
@@ -181,19 +162,5 @@ func (m *meter) repeat(u usage) bool {
 
 func (m *meter) stop(why *Stopped) {
 	m.stopped = why
-	m.checkAt = 0 // every later step calls checkLimits
+	m.CheckAt = 0 // every later step calls checkLimits
 }
-
-// Err returns the reason the script was stopped, or nil.
-func (m *meter) Err() error {
-	if m.stopped == nil {
-		return nil
-	}
-	return m.stopped
-}
-
-// Deadline implements context.Context. Scripts have no time limit.
-func (m *meter) Deadline() (time.Time, bool) { return time.Time{}, false }
-
-// Value implements context.Context.
-func (m *meter) Value(any) any { return nil }

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // maxPackDepth is the nesting limit for encoding. Deeper tables are encoded as nil.
@@ -13,20 +13,20 @@ const maxPackDepth = 16
 func (m *Machine) msgpackLibrary() []libraryFunc {
 	return []libraryFunc{
 		{"pack", m.pack},
-		{"unpack", func(L *vm.LState) int { return m.unpackValues(L, 0, 0) }},
-		{"unpack_one", func(L *vm.LState) int { return m.unpackValues(L, 1, optionalInteger(L, 2, 0)) }},
-		{"unpack_limit", func(L *vm.LState) int {
+		{"unpack", func(L *vm.Stack) int { return m.unpackValues(L, 0, 0) }},
+		{"unpack_one", func(L *vm.Stack) int { return m.unpackValues(L, 1, optionalInteger(L, 2, 0)) }},
+		{"unpack_limit", func(L *vm.Stack) int {
 			return m.unpackValues(L, argInteger(L, 2), optionalInteger(L, 3, 0))
 		}},
 	}
 }
 
-func (m *Machine) pack(L *vm.LState) int {
-	if L.GetTop() == 0 {
+func (m *Machine) pack(L *vm.Stack) int {
+	if L.Top() == 0 {
 		argumentError(L, 0, "MessagePack pack needs input.")
 	}
 	p := packer{m: m, L: L}
-	for i := 1; i <= L.GetTop(); i++ {
+	for i := 1; i <= L.Top(); i++ {
 		p.value(L.Get(i), 0)
 	}
 	m.meter.buffers -= int64(p.counted)
@@ -37,31 +37,34 @@ func (m *Machine) pack(L *vm.LState) int {
 // packer encodes MessagePack (github.com/msgpack/msgpack/blob/master/spec.md) as cmsgpack does.
 type packer struct {
 	m       *Machine
-	L       *vm.LState
+	L       *vm.Stack
 	out     []byte
 	counted int
 }
 
-func (p *packer) value(v vm.LValue, depth int) {
+func (p *packer) value(v vm.Value, depth int) {
 	p.m.chargeSteps(p.L, 2)
 	if len(p.out)-p.counted > 1<<16 { // charge for the output in batches
 		p.m.chargeBuffer(p.L, len(p.out)-p.counted)
 		p.counted = len(p.out)
 	}
-	switch v := v.(type) {
-	case vm.LString:
-		p.text(string(v))
-	case vm.LNumber:
-		p.number(float64(v))
-	case vm.LBool:
-		if v {
+	switch v.Type() {
+	case vm.TypeString:
+		text, _ := v.Text()
+		p.text(text)
+	case vm.TypeNumber:
+		f, _ := v.Number()
+		p.number(f)
+	case vm.TypeBoolean:
+		if v.IsTrue() {
 			p.out = append(p.out, 0xc3)
 		} else {
 			p.out = append(p.out, 0xc2)
 		}
-	case *vm.LTable:
+	case vm.TypeTable:
 		if depth < maxPackDepth {
-			p.table(p.m.unwrapFrozen(v), depth+1)
+			t, _ := v.Table()
+			p.table(p.m.unwrapFrozen(t), depth+1)
 			return
 		}
 		p.out = append(p.out, 0xc0)
@@ -131,23 +134,23 @@ func (p *packer) head(few, bits16, bits32 byte, n int) {
 	}
 }
 
-func (p *packer) table(t *vm.LTable, depth int) {
+func (p *packer) table(t *vm.Table, depth int) {
 	count, largest, isList := 0, 0.0, true
-	p.m.each(p.L, t, func(key, _ vm.LValue) {
+	p.m.each(p.L, t, func(key, _ vm.Value) {
 		count++
-		k, ok := key.(vm.LNumber)
-		isList = isList && ok && k > 0 && float64(k) == math.Trunc(float64(k))
-		largest = math.Max(largest, float64(k))
+		k, ok := key.Number()
+		isList = isList && ok && k > 0 && k == math.Trunc(k)
+		largest = math.Max(largest, k)
 	})
 	if isList && largest == float64(count) {
 		p.head(0x90, 0xdc, 0xdd, count)
 		for i := 1; i <= count; i++ {
-			p.value(t.RawGet(vm.LNumber(i)), depth)
+			p.value(t.Get(vm.Number(i)), depth)
 		}
 		return
 	}
 	p.head(0x80, 0xde, 0xdf, count)
-	p.m.each(p.L, t, func(key, value vm.LValue) {
+	p.m.each(p.L, t, func(key, value vm.Value) {
 		p.value(key, depth)
 		p.value(value, depth)
 	})

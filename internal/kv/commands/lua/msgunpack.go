@@ -3,16 +3,20 @@ package lua
 import (
 	"encoding/binary"
 	"math"
+	"strings"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // maxUnpackDepth keeps nested values from exhausting the stack.
 const maxUnpackDepth = 4000
 
+// maxReserved limits the room that a table gets for the length that the input claims.
+const maxReserved = 16
+
 // unpackValues decodes values from argument 1. If a limit or offset is given, the first result is the offset of the
 // next value, or -1 at the end of the input.
-func (m *Machine) unpackValues(L *vm.LState, limit, offset int64) int {
+func (m *Machine) unpackValues(L *vm.Stack, limit, offset int64) int {
 	s := argString(L, 1)
 	all := limit == 0 && offset == 0
 	switch {
@@ -24,7 +28,7 @@ func (m *Machine) unpackValues(L *vm.LState, limit, offset int64) int {
 		limit = math.MaxInt32
 	}
 	u := unpacker{m: m, L: L, s: s[offset:]}
-	var values []vm.LValue
+	var values []vm.Value
 	for len(u.s) > 0 && int64(len(values)) < limit {
 		if len(values) == maxUnpack {
 			fail(L, "too many return values at once; use unpack_one or unpack_limit instead.")
@@ -37,7 +41,7 @@ func (m *Machine) unpackValues(L *vm.LState, limit, offset int64) int {
 		if len(u.s) == 0 {
 			next = -1
 		}
-		L.Push(vm.LNumber(next))
+		L.Push(vm.Number(next))
 		n++
 	}
 	for _, v := range values {
@@ -48,7 +52,7 @@ func (m *Machine) unpackValues(L *vm.LState, limit, offset int64) int {
 
 type unpacker struct {
 	m     *Machine
-	L     *vm.LState
+	L     *vm.Stack
 	s     string // remaining input
 	depth int
 }
@@ -70,16 +74,16 @@ func (u *unpacker) unsigned(size int) uint64 {
 	return binary.BigEndian.Uint64(buf[:])
 }
 
-func (u *unpacker) signed(size int) vm.LValue {
+func (u *unpacker) signed(size int) vm.Value {
 	unused := 64 - 8*size
-	return vm.LNumber(int64(u.unsigned(size)<<unused) >> unused)
+	return vm.Number(int64(u.unsigned(size)<<unused) >> unused)
 }
 
-func (u *unpacker) value() vm.LValue {
+func (u *unpacker) value() vm.Value {
 	u.m.chargeSteps(u.L, 4)
 	switch b := u.bytes(1)[0]; {
 	case b < 0x80:
-		return vm.LNumber(b)
+		return vm.Number(b)
 	case b < 0x90:
 		return u.object(int(b & 15))
 	case b < 0xa0:
@@ -87,15 +91,15 @@ func (u *unpacker) value() vm.LValue {
 	case b < 0xc0:
 		return u.text(int(b & 31))
 	case b == 0xc0:
-		return vm.LNil
+		return vm.Nil
 	case b == 0xc2 || b == 0xc3:
-		return vm.LBool(b == 0xc3)
+		return vm.Bool(b == 0xc3)
 	case b == 0xca:
-		return vm.LNumber(fromBits32(uint32(u.unsigned(4))))
+		return vm.Number(fromBits32(uint32(u.unsigned(4))))
 	case b == 0xcb:
-		return vm.LNumber(fromBits(u.unsigned(8)))
+		return vm.Number(fromBits(u.unsigned(8)))
 	case b >= 0xcc && b <= 0xcf:
-		return vm.LNumber(u.unsigned(1 << (b - 0xcc)))
+		return vm.Number(u.unsigned(1 << (b - 0xcc)))
 	case b >= 0xd0 && b <= 0xd3:
 		return u.signed(1 << (b - 0xd0))
 	case b >= 0xd9 && b <= 0xdb:
@@ -105,16 +109,16 @@ func (u *unpacker) value() vm.LValue {
 	case b == 0xde || b == 0xdf:
 		return u.object(int(u.unsigned(2 << (b - 0xde))))
 	case b >= 0xe0:
-		return vm.LNumber(int8(b))
+		return vm.Number(int8(b))
 	}
 	fail(u.L, "Bad data format in input.")
-	return nil
+	return vm.Nil
 }
 
-func (u *unpacker) text(n int) vm.LValue {
+func (u *unpacker) text(n int) vm.Value {
 	part := u.bytes(n)
 	u.m.chargeBytes(u.L, n)
-	return vm.LString([]byte(part)) // copy, so that the input is not retained
+	return vm.String(strings.Clone(part)) // copy, so that the input is not retained
 }
 
 func (u *unpacker) descend() {
@@ -124,21 +128,21 @@ func (u *unpacker) descend() {
 	}
 }
 
-func (u *unpacker) list(n int) vm.LValue {
+func (u *unpacker) list(n int) vm.Value {
 	u.descend()
-	t := u.L.CreateTable(min(n, 1), 0) // otherwise the first element makes room for 32
+	t := vm.NewTable(min(n, maxReserved), 0)
 	u.m.beginTable(t)
 	defer u.m.endTable()
 	for i := 1; i <= n; i++ {
-		u.m.store(u.L, t, vm.LNumber(i), u.value())
+		u.m.store(u.L, t, vm.Number(i), u.value())
 	}
 	u.depth--
-	return t
+	return t.Value()
 }
 
-func (u *unpacker) object(n int) vm.LValue {
+func (u *unpacker) object(n int) vm.Value {
 	u.descend()
-	t := u.L.CreateTable(0, min(n, 1))
+	t := vm.NewTable(0, min(n, maxReserved))
 	u.m.beginTable(t)
 	defer u.m.endTable()
 	for range n {
@@ -146,5 +150,5 @@ func (u *unpacker) object(n int) vm.LValue {
 		u.m.store(u.L, t, key, u.value())
 	}
 	u.depth--
-	return t
+	return t.Value()
 }

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // scanNumber parses a prefix of s as strtod does. It returns the number and its length in bytes, which is 0 if there is
@@ -113,25 +113,22 @@ func parseNumber(s string) (float64, bool) {
 }
 
 // asNumber converts a number or a numeric string to a float64.
-func asNumber(v vm.LValue) (float64, bool) {
-	switch v := v.(type) {
-	case vm.LNumber:
-		return float64(v), true
-	case vm.LString:
-		return parseNumber(string(v))
+func asNumber(v vm.Value) (float64, bool) {
+	if f, ok := v.Number(); ok {
+		return f, true
+	}
+	if text, ok := v.Text(); ok {
+		return parseNumber(text)
 	}
 	return 0, false
 }
 
 // asString converts a string or a number to a string.
-func asString(v vm.LValue) (string, bool) {
-	switch v := v.(type) {
-	case vm.LString:
-		return string(v), true
-	case vm.LNumber:
-		return formatNumber(float64(v)), true
+func asString(v vm.Value) (string, bool) {
+	if f, ok := v.Number(); ok {
+		return formatNumber(f), true
 	}
-	return "", false
+	return v.Text()
 }
 
 // exactDigits is the smallest integer that "%.14g" formats with an exponent.

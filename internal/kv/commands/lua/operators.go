@@ -3,22 +3,22 @@ package lua
 import (
 	"math"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // operators returns the hidden metatable of all types except tables. The interpreter consults it when an operand has
 // the wrong type, and its metamethods either coerce strings to numbers or raise Lua's error.
 
-func (m *Machine) operators() *vm.LTable {
-	t := m.stacks[0].NewTable()
+func (m *Machine) operators() *vm.Table {
+	t := vm.NewTable(0, 0)
 	for event, compute := range arithmetic {
-		t.RawSetString(event, m.stacks[0].NewFunction(operate(event, compute)))
+		t.SetField(event, m.stacks[0].NewFunction(operate(event, compute)).Value())
 	}
-	for event, f := range map[string]vm.LGFunction{
+	for event, f := range map[string]vm.GoFunction{
 		"__unm": negate, "__len": lengthError, "__index": indexError, "__newindex": indexError,
 		"__call": callError, "__lt": compareError, "__le": compareError,
 	} {
-		t.RawSetString(event, m.stacks[0].NewFunction(f))
+		t.SetField(event, m.stacks[0].NewFunction(f).Value())
 	}
 	return t
 }
@@ -36,8 +36,8 @@ func modulo(a, b float64) float64 {
 	return a - float64(math.Floor(a/b)*b)
 }
 
-func operate(event string, compute func(a, b float64) float64) vm.LGFunction {
-	return func(L *vm.LState) int {
+func operate(event string, compute func(a, b float64) float64) vm.GoFunction {
+	return func(L *vm.Stack) int {
 		a, b := L.Get(1), L.Get(2)
 		if callOperator(L, event, a, b) {
 			return 1
@@ -45,29 +45,27 @@ func operate(event string, compute func(a, b float64) float64) vm.LGFunction {
 		x, okX := asNumber(a)
 		y, okY := asNumber(b)
 		if !okX || !okY {
-			wrong, operand := a, instruction.b
+			wrong, operand := a, vm.Instruction.B
 			if okX {
-				wrong, operand = b, instruction.c
+				wrong, operand = b, vm.Instruction.C
 			}
 			operandError(L, "perform arithmetic on", wrong, operandRegister(L, operand))
 		}
-		L.Push(vm.LNumber(compute(x, y)))
+		L.Push(vm.Number(compute(x, y)))
 		return 1
 	}
 }
 
 // callOperator calls the metamethod for event of the first table operand that has one, and reports whether it found
 // one.
-func callOperator(L *vm.LState, event string, a, b vm.LValue) bool {
-	for _, v := range []vm.LValue{a, b} {
-		if _, ok := v.(*vm.LTable); !ok {
+func callOperator(L *vm.Stack, event string, a, b vm.Value) bool {
+	for _, v := range []vm.Value{a, b} {
+		if _, ok := v.Table(); !ok {
 			continue
 		}
-		if f, ok := L.GetMetaField(v, event).(*vm.LFunction); ok {
-			L.Push(f)
-			L.Push(a)
-			L.Push(b)
-			L.Call(2, 1)
+		f := L.Metamethod(v, event)
+		if f.Type() == vm.TypeFunction {
+			L.Push(L.Apply(f, a, b))
 			return true
 		}
 	}
@@ -75,40 +73,41 @@ func callOperator(L *vm.LState, event string, a, b vm.LValue) bool {
 }
 
 // operandRegister returns the given operand of the caller's current instruction, or -1.
-func operandRegister(L *vm.LState, field func(instruction) int) int {
+func operandRegister(L *vm.Stack, field func(vm.Instruction) int) int {
 	fn, pc := luaFrameAt(L, 1)
 	if fn == nil {
 		return -1
 	}
-	return field(instruction(fn.Proto.Code[pc]))
+	return field(fn.Prototype.Code[pc])
 }
 
-func negate(L *vm.LState) int {
+func negate(L *vm.Stack) int {
 	f, ok := asNumber(L.Get(1))
 	if !ok {
-		operandError(L, "perform arithmetic on", L.Get(1), operandRegister(L, instruction.b))
+		operandError(L, "perform arithmetic on", L.Get(1), operandRegister(L, vm.Instruction.B))
 	}
-	L.Push(vm.LNumber(-f))
+	L.Push(vm.Number(-f))
 	return 1
 }
 
-func lengthError(L *vm.LState) int {
-	operandError(L, "get length of", L.Get(1), operandRegister(L, instruction.b))
+func lengthError(L *vm.Stack) int {
+	operandError(L, "get length of", L.Get(1), operandRegister(L, vm.Instruction.B))
 	return 0
 }
 
-func indexError(L *vm.LState) int {
-	operand := instruction.b
+func indexError(L *vm.Stack) int {
+	operand := vm.Instruction.B
 	if fn, pc := luaFrameAt(L, 1); fn != nil {
-		if op := instruction(fn.Proto.Code[pc]).op(); op == vm.OP_SETTABLE || op == vm.OP_SETTABLEKS {
-			operand = instruction.a
+		op := fn.Prototype.Code[pc].Op()
+		if op == vm.OpSetTable || op == vm.OpSetField {
+			operand = vm.Instruction.A
 		}
 	}
 	operandError(L, "index", L.Get(1), operandRegister(L, operand))
 	return 0
 }
 
-func callError(L *vm.LState) int {
+func callError(L *vm.Stack) int {
 	kind, name := calledAs(L)
 	if name != "" {
 		fail(L, "attempt to call %s '%s' (a %s value)", kind, name, L.Get(1).Type())
@@ -117,7 +116,7 @@ func callError(L *vm.LState) int {
 	return 0
 }
 
-func compareError(L *vm.LState) int {
+func compareError(L *vm.Stack) int {
 	a, b := L.Get(1).Type(), L.Get(2).Type()
 	if a == b {
 		fail(L, "attempt to compare two %s values", a)

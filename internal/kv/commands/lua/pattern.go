@@ -3,7 +3,7 @@ package lua
 import (
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 const (
@@ -17,14 +17,14 @@ const (
 // matcher matches Lua 5.1 patterns. Every attempt costs a step, so backtracking cannot run forever.
 type matcher struct {
 	m        *Machine
-	L        *vm.LState
+	L        *vm.Stack
 	s, p     string
 	level    int
 	captures [maxCaptures]struct{ start, length int }
 	depth    int
 }
 
-func newMatcher(m *Machine, L *vm.LState, s, p string) *matcher {
+func newMatcher(m *Machine, L *vm.Stack, s, p string) *matcher {
 	p, _, _ = strings.Cut(p, "\x00") // a NUL ends the pattern, as in C
 	return &matcher{m: m, L: L, s: s, p: p}
 }

@@ -1,7 +1,7 @@
 package lua
 
 import (
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // Every call of a function must find the variables of its library as the top-level code leaves them, or replicas could disagree. Running
@@ -19,10 +19,10 @@ type preparedFunctions struct {
 
 // preparedFunction is a function, and everything that it can reach, as of the end of its library's top-level code.
 type preparedFunction struct {
-	callback *vm.LFunction
+	callback *vm.Function
 	usage    usage // of the top-level code
-	closures map[*vm.LFunction]*vm.LTable
-	cells    map[*vm.Upvalue]vm.LValue
+	closures map[*vm.Function]*vm.Table
+	cells    map[*vm.Upvalue]vm.Value
 	bytes    int
 }
 
@@ -43,23 +43,27 @@ func (ps *preparedFunctions) put(library *Program, name string, f *preparedFunct
 }
 
 // prepare returns nil if the callback can reach something that reset cannot restore.
-func (m *Machine) prepare(callback *vm.LFunction, used usage) *preparedFunction {
-	f := &preparedFunction{callback: callback, usage: used, closures: map[*vm.LFunction]*vm.LTable{}, cells: map[*vm.Upvalue]vm.LValue{}}
-	for queue := []vm.LValue{callback}; len(queue) > 0; queue = queue[1:] {
+func (m *Machine) prepare(callback *vm.Function, used usage) *preparedFunction {
+	f := &preparedFunction{callback: callback, usage: used, closures: map[*vm.Function]*vm.Table{}, cells: map[*vm.Upvalue]vm.Value{}}
+	for queue := []vm.Value{callback.Value()}; len(queue) > 0; queue = queue[1:] {
 		f.bytes += otherBytes
-		switch v := queue[0].(type) {
-		case *vm.LNilType, vm.LBool, vm.LNumber:
-		case vm.LString:
-			f.bytes += len(v)
-		case *vm.LTable:
-			if m.frozen[v] == nil {
+		v := queue[0]
+		switch v.Type() {
+		case vm.TypeNil, vm.TypeBoolean, vm.TypeNumber:
+		case vm.TypeString:
+			text, _ := v.Text()
+			f.bytes += len(text)
+		case vm.TypeTable:
+			t, _ := v.Table()
+			if m.frozen[t] == nil {
 				return nil
 			}
-		case *vm.LFunction:
-			if v.IsG { // it may have state, like the iterator of gmatch
+		case vm.TypeFunction:
+			closure, _ := v.Function()
+			if closure.Go != nil { // it may have state, like the iterator of gmatch
 				return nil
 			}
-			queue = f.addClosure(queue, v, m.hidden)
+			queue = f.addClosure(queue, closure, m.hidden)
 		default:
 			return nil
 		}
@@ -71,13 +75,13 @@ func (m *Machine) prepare(callback *vm.LFunction, used usage) *preparedFunction 
 }
 
 // addClosure records a closure's environment and variables, and appends the values of those that are new to queue.
-func (f *preparedFunction) addClosure(queue []vm.LValue, closure *vm.LFunction, operators map[string]*vm.Upvalue) []vm.LValue {
+func (f *preparedFunction) addClosure(queue []vm.Value, closure *vm.Function, operators map[string]*vm.Upvalue) []vm.Value {
 	f.closures[closure] = closure.Env
 	for i, cell := range closure.Upvalues {
 		_, isKnown := f.cells[cell]
-		if !isKnown && cell != operators[closure.Proto.DbgUpvalues[i]] {
-			f.cells[cell] = cell.Value()
-			queue = append(queue, cell.Value())
+		if !isKnown && cell != operators[closure.Prototype.Upvalues[i]] {
+			f.cells[cell] = cell.Get()
+			queue = append(queue, cell.Get())
 		}
 	}
 	return queue
@@ -89,6 +93,6 @@ func (f *preparedFunction) reset() {
 		closure.Env = env
 	}
 	for cell, value := range f.cells {
-		cell.SetValue(value)
+		cell.Set(value)
 	}
 }

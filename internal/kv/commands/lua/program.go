@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/parse"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // MaxSource is the maximum length of a script in bytes.
@@ -16,7 +17,7 @@ const MaxSource = 1 << 20
 // Program is a compiled script or library. It is immutable and may be shared between machines.
 type Program struct {
 	dialect     Dialect
-	main        *vm.FunctionProto
+	main        *vm.Prototype
 	name        string
 	flags       Flags
 	calls       *callAnalysis

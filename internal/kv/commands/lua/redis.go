@@ -5,9 +5,8 @@ import (
 	"encoding/hex"
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
-
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // The Redis version reported to scripts, whose behavior they can expect. A script can store it, so another value needs a new batch format.
@@ -18,8 +17,8 @@ const (
 
 func (m *Machine) redisLibrary() []libraryFunc {
 	return []libraryFunc{
-		{"call", func(L *vm.LState) int { return m.call(L, true) }},
-		{"pcall", func(L *vm.LState) int { return m.call(L, false) }},
+		{"call", func(L *vm.Stack) int { return m.call(L, true) }},
+		{"pcall", func(L *vm.Stack) int { return m.call(L, false) }},
 		{"log", m.log},
 		{"setresp", m.setResp},
 		{"sha1hex", sha1Hex},
@@ -27,29 +26,29 @@ func (m *Machine) redisLibrary() []libraryFunc {
 		{"status_reply", statusReply},
 		{"set_repl", setRepl},
 		{"acl_check_cmd", m.aclCheck},
-		{"breakpoint", func(L *vm.LState) int {
-			L.Push(vm.LFalse) // there is no debugger
+		{"breakpoint", func(L *vm.Stack) int {
+			L.Push(vm.False) // there is no debugger
 			return 1
 		}},
-		{"debug", func(*vm.LState) int { return 0 }},
-		{"replicate_commands", func(L *vm.LState) int {
-			L.Push(vm.LTrue)
+		{"debug", func(*vm.Stack) int { return 0 }},
+		{"replicate_commands", func(L *vm.Stack) int {
+			L.Push(vm.True)
 			return 1
 		}},
 	}
 }
 
-func (m *Machine) constants(redis *vm.LTable) {
-	redis.RawSetString("REDIS_VERSION", vm.LString(redisVersion))
-	redis.RawSetString("REDIS_VERSION_NUM", vm.LNumber(redisVersionNumber))
+func (m *Machine) constants(redis *vm.Table) {
+	redis.SetField("REDIS_VERSION", vm.String(redisVersion))
+	redis.SetField("REDIS_VERSION_NUM", vm.Number(redisVersionNumber))
 	for level, name := range []string{"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"} {
-		redis.RawSetString(name, vm.LNumber(level))
+		redis.SetField(name, vm.Number(level))
 	}
 	for _, target := range []struct {
 		name  string
 		flags int
 	}{{"REPL_NONE", 0}, {"REPL_AOF", 1}, {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2}, {"REPL_ALL", 3}} {
-		redis.RawSetString(target.name, vm.LNumber(target.flags))
+		redis.SetField(target.name, vm.Number(target.flags))
 	}
 }
 
@@ -61,17 +60,18 @@ type commandBuffer struct {
 }
 
 // arguments converts the function's arguments to a command. On failure it returns redis.call's error message.
-func (m *Machine) arguments(L *vm.LState) ([][]byte, string) {
-	n := L.GetTop()
+func (m *Machine) arguments(L *vm.Stack) ([][]byte, string) {
+	n := L.Top()
 	if n == 0 {
 		return nil, "Please specify at least one argument for this redis lib call"
 	}
 	size := 0
 	for i := 1; i <= n; i++ {
-		switch v := L.Get(i).(type) {
-		case vm.LString:
-			size += len(v)
-		case vm.LNumber:
+		text, isText := L.Get(i).Text()
+		switch {
+		case isText:
+			size += len(text)
+		case L.Get(i).Type() == vm.TypeNumber:
 			size += 32
 		default:
 			return nil, "Lua redis lib command arguments must be strings or integers"
@@ -86,11 +86,10 @@ func (m *Machine) arguments(L *vm.LState) ([][]byte, string) {
 	text, args := b.text[:0], b.args[:0]
 	for i := 1; i <= n; i++ {
 		from := len(text)
-		switch v := L.Get(i).(type) {
-		case vm.LString:
-			text = append(text, v...)
-		case vm.LNumber:
-			text = command.AppendDouble(text, float64(v)+0) // adding 0 turns -0 into 0
+		if f, ok := L.Get(i).Number(); ok {
+			text = command.AppendDouble(text, f+0) // adding 0 turns -0 into 0
+		} else {
+			text = append(text, argString(L, i)...)
 		}
 		args = append(args, text[from:len(text):len(text)])
 	}
@@ -99,11 +98,11 @@ func (m *Machine) arguments(L *vm.LState) ([][]byte, string) {
 }
 
 // call implements redis.call, which raises errors, and redis.pcall, which returns them.
-func (m *Machine) call(L *vm.LState, raises bool) int {
+func (m *Machine) call(L *vm.Stack, raises bool) int {
 	args, problem := m.arguments(L)
-	var result vm.LValue
+	var result vm.Value
 	if problem != "" {
-		result = errorTable(L, problem)
+		result = errorTable(problem).Value()
 	} else {
 		reply := &m.commands.reply
 		reply.Proto = m.respVersion
@@ -119,7 +118,7 @@ func (m *Machine) call(L *vm.LState, raises bool) int {
 		}
 	}
 	if raises {
-		L.Error(result, 0)
+		vm.Raise(result)
 	}
 	L.Push(result)
 	return 1
@@ -127,35 +126,35 @@ func (m *Machine) call(L *vm.LState, raises bool) int {
 
 // DiscardsReply reports, during Env.Call, whether the script cannot see a reply other than an error, because the call is a statement.
 // Logged scripts depend on the result, so it must stay the same for every program.
-func (m *Machine) DiscardsReply() bool { return currentFrame(m.caller).field("NRet").Int() == 0 }
+func (m *Machine) DiscardsReply() bool { return m.caller.Frame(m.caller.Depth()-1).Results == 0 }
 
-func (m *Machine) aclCheck(L *vm.LState) int {
+func (m *Machine) aclCheck(L *vm.Stack) int {
 	args, problem := m.arguments(L)
 	if problem != "" {
-		failReply(L, problem)
+		failReply(problem)
 	}
 	allowed, known := true, true
 	if m.env.Allowed != nil {
 		allowed, known = m.env.Allowed(args)
 	}
 	if !known {
-		failReply(L, "Invalid command passed to redis.acl_check_cmd()")
+		failReply("Invalid command passed to redis.acl_check_cmd()")
 	}
-	L.Push(vm.LBool(allowed))
+	L.Push(vm.Bool(allowed))
 	return 1
 }
 
-func (m *Machine) log(L *vm.LState) int {
-	n := L.GetTop()
+func (m *Machine) log(L *vm.Stack) int {
+	n := L.Top()
 	if n < 2 {
-		failReply(L, "redis.log() requires two arguments or more.")
+		failReply("redis.log() requires two arguments or more.")
 	}
 	level, ok := asNumber(L.Get(1))
 	if !ok {
-		failReply(L, "First argument must be a number (log level).")
+		failReply("First argument must be a number (log level).")
 	}
 	if level < 0 || level >= 4 {
-		failReply(L, "Invalid debug level.")
+		failReply("Invalid debug level.")
 	}
 	if m.env.Log == nil {
 		return 0
@@ -170,24 +169,24 @@ func (m *Machine) log(L *vm.LState) int {
 	return 0
 }
 
-func (m *Machine) setResp(L *vm.LState) int {
-	if L.GetTop() != 1 {
-		failReply(L, "redis.setresp() requires one argument.")
+func (m *Machine) setResp(L *vm.Stack) int {
+	if L.Top() != 1 {
+		failReply("redis.setresp() requires one argument.")
 	}
 	version, _ := asNumber(L.Get(1))
 	if version != 2 && version != 3 {
-		failReply(L, "RESP version must be 2 or 3.")
+		failReply("RESP version must be 2 or 3.")
 	}
 	m.respVersion = uint8(version)
 	return 0
 }
 
-func sha1Hex(L *vm.LState) int {
-	if L.GetTop() != 1 {
-		failReply(L, "wrong number of arguments")
+func sha1Hex(L *vm.Stack) int {
+	if L.Top() != 1 {
+		failReply("wrong number of arguments")
 	}
 	text, _ := asString(L.Get(1))
-	L.Push(vm.LString(digest(text)))
+	L.Push(vm.String(digest(text)))
 	return 1
 }
 
@@ -198,38 +197,38 @@ func digest(text string) string {
 
 // singleStringArg returns the only argument of a function, which must be a string. Otherwise it pushes an error table
 // and returns false.
-func singleStringArg(L *vm.LState) (string, bool) {
-	text, ok := L.Get(1).(vm.LString)
-	if !ok || L.GetTop() != 1 {
-		L.Push(errorTable(L, "wrong number or type of arguments"))
+func singleStringArg(L *vm.Stack) (string, bool) {
+	text, ok := L.Get(1).Text()
+	if !ok || L.Top() != 1 {
+		L.Push(errorTable("wrong number or type of arguments").Value())
 		return "", false
 	}
-	return string(text), true
+	return text, true
 }
 
-func errorReply(L *vm.LState) int {
+func errorReply(L *vm.Stack) int {
 	if text, ok := singleStringArg(L); ok {
-		L.Push(errorTable(L, "-"+strings.TrimPrefix(text, "-")))
+		L.Push(errorTable("-" + strings.TrimPrefix(text, "-")).Value())
 	}
 	return 1
 }
 
-func statusReply(L *vm.LState) int {
+func statusReply(L *vm.Stack) int {
 	if text, ok := singleStringArg(L); ok {
-		t := L.CreateTable(0, 1)
-		t.RawSetString("ok", vm.LString(text))
-		L.Push(t)
+		t := vm.NewTable(0, 1)
+		t.SetField("ok", vm.String(text))
+		L.Push(t.Value())
 	}
 	return 1
 }
 
 // setRepl validates its argument as Redis does but has no effect, because every replica executes the script.
-func setRepl(L *vm.LState) int {
-	if L.GetTop() != 1 {
-		failReply(L, "redis.set_repl() requires one argument.")
+func setRepl(L *vm.Stack) int {
+	if L.Top() != 1 {
+		failReply("redis.set_repl() requires one argument.")
 	}
 	if flags, _ := asNumber(L.Get(1)); toInteger(flags)&^3 != 0 {
-		failReply(L, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
+		failReply("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
 	return 0
 }

@@ -4,15 +4,14 @@ import (
 	"bytes"
 	"strconv"
 
-	vm "github.com/yuin/gopher-lua"
-
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // replyReader converts the RESP replies of redis.call to Lua values.
 type replyReader struct {
 	m    *Machine
-	L    *vm.LState
+	L    *vm.Stack
 	rest []byte
 }
 
@@ -32,36 +31,36 @@ func (r *replyReader) length() int {
 	return n
 }
 
-func (r *replyReader) text(n int) vm.LString {
+func (r *replyReader) text(n int) string {
 	r.m.chargeBytes(r.L, n)
-	text := vm.LString(r.rest[:n])
+	text := string(r.rest[:n])
 	r.rest = r.rest[n+2:]
 	return text
 }
 
 // value reads one reply. Null becomes false in RESP2 and nil in RESP3.
-func (r *replyReader) value() vm.LValue {
+func (r *replyReader) value() vm.Value {
 	r.m.chargeSteps(r.L, 1)
 	if len(r.rest) == 0 {
-		return vm.LNil
+		return vm.Nil
 	}
 	kind := r.rest[0]
 	r.rest = r.rest[1:]
 	switch kind {
 	case ':':
 		n, _ := strconv.ParseInt(r.line(), 10, 64)
-		return vm.LNumber(n)
+		return vm.Number(n)
 	case '$':
 		if n := r.length(); n >= 0 {
-			return r.text(n)
+			return vm.String(r.text(n))
 		}
-		return vm.LFalse
+		return vm.False
 	case '+':
-		return r.named("ok", vm.LString(r.line()))
+		return r.named("ok", vm.String(r.line()))
 	case '-':
-		t := errorTable(r.L, "-"+r.line())
-		t.RawSetString("ignore_error_stats_update", vm.LTrue)
-		return t
+		t := errorTable("-" + r.line())
+		t.SetField("ignore_error_stats_update", vm.True)
+		return t.Value()
 	case '*', '>':
 		return r.list()
 	case '%':
@@ -69,12 +68,12 @@ func (r *replyReader) value() vm.LValue {
 	case '~':
 		return r.named("set", r.set())
 	case '#':
-		return vm.LBool(r.line() == "t")
+		return vm.Bool(r.line() == "t")
 	case ',':
 		f, _ := parseNumber(r.line())
-		return r.named("double", vm.LNumber(f))
+		return r.named("double", vm.Number(f))
 	case '(':
-		return r.named("big_number", vm.LString(r.line()))
+		return r.named("big_number", vm.String(r.line()))
 	case '=':
 		return r.verbatim()
 	case '|': // attributes are hidden from scripts
@@ -82,56 +81,56 @@ func (r *replyReader) value() vm.LValue {
 		return r.value()
 	}
 	r.line()
-	return vm.LNil
+	return vm.Nil
 }
 
-func (r *replyReader) named(name string, v vm.LValue) vm.LValue {
-	t := r.L.CreateTable(0, 1)
-	t.RawSetString(name, v)
-	return t
+func (r *replyReader) named(name string, v vm.Value) vm.Value {
+	t := vm.NewTable(0, 1)
+	t.SetField(name, v)
+	return t.Value()
 }
 
-func (r *replyReader) list() vm.LValue {
+func (r *replyReader) list() vm.Value {
 	n := r.length()
 	if n < 0 {
-		return vm.LFalse
+		return vm.False
 	}
-	t := r.L.CreateTable(min(n, maxArray), 0)
+	t := vm.NewTable(min(n, vm.MaxIndex), 0)
 	r.m.beginTable(t)
 	defer r.m.endTable()
 	for i := 1; i <= n; i++ {
-		r.m.store(r.L, t, vm.LNumber(i), r.value())
+		r.m.store(r.L, t, vm.Number(i), r.value())
 	}
-	return t
+	return t.Value()
 }
 
-func (r *replyReader) dictionary() vm.LValue {
-	t := r.L.CreateTable(0, 0)
+func (r *replyReader) dictionary() vm.Value {
+	t := vm.NewTable(0, 0)
 	r.m.beginTable(t)
 	defer r.m.endTable()
 	for range r.length() {
 		key := r.value()
 		r.m.store(r.L, t, key, r.value())
 	}
-	return t
+	return t.Value()
 }
 
-func (r *replyReader) set() vm.LValue {
-	t := r.L.CreateTable(0, 0)
+func (r *replyReader) set() vm.Value {
+	t := vm.NewTable(0, 0)
 	r.m.beginTable(t)
 	defer r.m.endTable()
 	for range r.length() {
-		r.m.store(r.L, t, r.value(), vm.LTrue)
+		r.m.store(r.L, t, r.value(), vm.True)
 	}
-	return t
+	return t.Value()
 }
 
-func (r *replyReader) verbatim() vm.LValue {
+func (r *replyReader) verbatim() vm.Value {
 	text := r.text(r.length())
-	t := r.L.CreateTable(0, 2)
-	t.RawSetString("format", text[:3])
-	t.RawSetString("string", text[4:])
-	return r.named("verbatim_string", t)
+	t := vm.NewTable(0, 2)
+	t.SetField("format", vm.String(text[:3]))
+	t.SetField("string", vm.String(text[4:]))
+	return r.named("verbatim_string", t.Value())
 }
 
 const (
@@ -140,19 +139,19 @@ const (
 )
 
 // writeReply converts a script's return value to a reply.
-func (m *Machine) writeReply(L *vm.LState, v vm.LValue, reply *command.Reply) {
+func (m *Machine) writeReply(L *vm.Stack, v vm.Value, reply *command.Reply) {
 	a := replyWriter{m: m, L: L, reply: reply, counted: len(reply.Buf)}
 	a.value(v, 0)
 }
 
 type replyWriter struct {
 	m       *Machine
-	L       *vm.LState
+	L       *vm.Stack
 	reply   *command.Reply
 	counted int // reply bytes already charged for
 }
 
-func (w *replyWriter) value(v vm.LValue, depth int) {
+func (w *replyWriter) value(v vm.Value, depth int) {
 	w.m.chargeSteps(w.L, 1)
 	if depth > maxReplyDepth {
 		w.reply.Error("ERR reached lua stack limit")
@@ -162,23 +161,26 @@ func (w *replyWriter) value(v vm.LValue, depth int) {
 		w.m.chargeBuffer(w.L, written)
 		w.counted = len(w.reply.Buf)
 	}
-	switch v := v.(type) {
-	case vm.LString:
-		w.reply.BulkString(string(v))
-	case vm.LNumber:
-		w.reply.Int(toInteger(float64(v)))
-	case vm.LBool:
+	switch v.Type() {
+	case vm.TypeString:
+		text, _ := v.Text()
+		w.reply.BulkString(text)
+	case vm.TypeNumber:
+		f, _ := v.Number()
+		w.reply.Int(toInteger(f))
+	case vm.TypeBoolean:
 		switch {
 		case w.m.respVersion >= 3:
-			w.reply.Bool(bool(v))
-		case bool(v):
+			w.reply.Bool(v.IsTrue())
+		case v.IsTrue():
 			w.reply.Int(1)
 		default:
 			w.reply.Null()
 		}
-	case *vm.LTable:
-		if !w.special(v, depth) {
-			w.list(v, depth)
+	case vm.TypeTable:
+		t, _ := v.Table()
+		if !w.special(t, depth) {
+			w.list(t, depth)
 		}
 	default:
 		w.reply.Null()
@@ -186,20 +188,20 @@ func (w *replyWriter) value(v vm.LValue, depth int) {
 }
 
 // special writes t if it represents a reply other than an array, such as {err=...}, and reports whether it did.
-func (w *replyWriter) special(t *vm.LTable, depth int) bool {
-	if text, ok := asString(t.RawGetString("err")); ok {
+func (w *replyWriter) special(t *vm.Table, depth int) bool {
+	if text, ok := asString(t.Field("err")); ok {
 		w.reply.Error(text)
 		return true
 	}
-	if text, ok := asString(t.RawGetString("ok")); ok {
+	if text, ok := asString(t.Field("ok")); ok {
 		w.reply.Simple(oneLine(text))
 		return true
 	}
-	if f, ok := t.RawGetString("double").(vm.LNumber); ok {
-		w.reply.Double(float64(f))
+	if f, ok := t.Field("double").Number(); ok {
+		w.reply.Double(f)
 		return true
 	}
-	if text, ok := asString(t.RawGetString("big_number")); ok {
+	if text, ok := asString(t.Field("big_number")); ok {
 		if w.reply.Proto < 3 {
 			w.reply.BulkString(oneLine(text))
 		} else {
@@ -207,25 +209,25 @@ func (w *replyWriter) special(t *vm.LTable, depth int) bool {
 		}
 		return true
 	}
-	if verbatim, ok := t.RawGetString("verbatim_string").(*vm.LTable); ok {
-		format, okFormat := asString(verbatim.RawGetString("format"))
-		text, okText := asString(verbatim.RawGetString("string"))
+	if verbatim, ok := t.Field("verbatim_string").Table(); ok {
+		format, okFormat := asString(verbatim.Field("format"))
+		text, okText := asString(verbatim.Field("string"))
 		if okFormat && okText {
 			w.verbatim(format, text)
 			return true
 		}
 	}
-	if entries, ok := t.RawGetString("map").(*vm.LTable); ok {
+	if entries, ok := t.Field("map").Table(); ok {
 		w.reply.Map(w.count(entries))
-		w.m.each(w.L, entries, func(key, value vm.LValue) {
+		w.m.each(w.L, entries, func(key, value vm.Value) {
 			w.value(key, depth+1)
 			w.value(value, depth+1)
 		})
 		return true
 	}
-	if members, ok := t.RawGetString("set").(*vm.LTable); ok {
+	if members, ok := t.Field("set").Table(); ok {
 		w.reply.Set(w.count(members))
-		w.m.each(w.L, members, func(key, _ vm.LValue) { w.value(key, depth+1) })
+		w.m.each(w.L, members, func(key, _ vm.Value) { w.value(key, depth+1) })
 		return true
 	}
 	return false
@@ -241,9 +243,9 @@ func oneLine(text string) string {
 	return string(b)
 }
 
-func (w *replyWriter) count(t *vm.LTable) int {
+func (w *replyWriter) count(t *vm.Table) int {
 	n := 0
-	w.m.each(w.L, t, func(_, _ vm.LValue) { n++ })
+	w.m.each(w.L, t, func(_, _ vm.Value) { n++ })
 	return n
 }
 
@@ -260,35 +262,34 @@ func (w *replyWriter) verbatim(format, text string) {
 }
 
 // list writes the elements of t up to the first nil as an array.
-func (w *replyWriter) list(t *vm.LTable, depth int) {
+func (w *replyWriter) list(t *vm.Table, depth int) {
 	n := 0
-	for t.RawGet(vm.LNumber(n+1)) != vm.LNil {
+	for !t.Get(vm.Number(n + 1)).IsNil() {
 		n++
 	}
 	w.reply.Array(n)
 	for i := 1; i <= n; i++ {
-		w.value(t.RawGet(vm.LNumber(i)), depth+1)
+		w.value(t.Get(vm.Number(i)), depth+1)
 	}
 }
 
 // writeError writes the reply for an error that ended a script, including its source position.
-func (m *Machine) writeError(err error, reply *command.Reply, name string) {
+func (m *Machine) writeError(err *failure, reply *command.Reply, name string) {
 	if m.meter.stopped != nil {
 		reply.Error(m.meter.stopped.Error())
 		return
 	}
 	var text string
-	switch v := errorValue(err).(type) {
-	case *vm.LTable:
-		text, _ = asString(v.RawGetString("err"))
-	default:
-		text = "ERR " + m.displayString(v)
+	if t, ok := err.value.Table(); ok {
+		text, _ = asString(t.Field("err"))
+	} else {
+		text = "ERR " + m.displayString(err.value)
 	}
 	if text == "" {
 		text = "ERR unknown error"
 	}
-	if position := raisedAt(err); position != "" {
-		text += " script: " + name + ", on " + position + "."
+	if err.line != "" {
+		text += " script: " + name + ", on " + err.line + "."
 	}
 	reply.Error(text)
 }

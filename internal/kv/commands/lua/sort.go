@@ -1,26 +1,26 @@
 package lua
 
-import vm "github.com/yuin/gopher-lua"
+import "github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 
 // sorter performs exactly the comparisons of Lua 5.1's sort, so that equal elements end up in the same order. The
 // algorithm is median-of-three quicksort (Sedgewick, Algorithms in Modula-3).
 type sorter struct {
 	m    *Machine
-	L    *vm.LState
-	less vm.LValue // a function, or nil
-	list []vm.LValue
+	L    *vm.Stack
+	less vm.Value // a function, or nil
+	list []vm.Value
 }
 
-func (m *Machine) tableSort(L *vm.LState) int {
+func (m *Machine) tableSort(L *vm.Stack) int {
 	t := argTable(L, 1)
 	m.checkWritable(L, t)
 	if !isAbsent(L, 2) {
 		argFunction(L, 2)
 	}
-	s := sorter{m: m, L: L, less: L.Get(2), list: make([]vm.LValue, m.length(t))}
+	s := sorter{m: m, L: L, less: L.Get(2), list: make([]vm.Value, m.length(t))}
 	m.chargeBytes(L, len(s.list)*slotBytes)
 	for i := range s.list {
-		s.list[i] = t.RawGetInt(i + 1)
+		s.list[i] = t.At(i + 1)
 	}
 	s.sort(1, len(s.list))
 	for i, v := range s.list {
@@ -30,9 +30,9 @@ func (m *Machine) tableSort(L *vm.LState) int {
 }
 
 // at returns the element at the 1-based index i, or nil if i is out of range.
-func (s *sorter) at(i int) vm.LValue {
+func (s *sorter) at(i int) vm.Value {
 	if i < 1 || i > len(s.list) {
-		return vm.LNil
+		return vm.Nil
 	}
 	return s.list[i-1]
 }
@@ -44,18 +44,12 @@ func (s *sorter) swap(i, j int) {
 	s.list[i-1], s.list[j-1] = s.list[j-1], s.list[i-1]
 }
 
-func (s *sorter) isLess(a, b vm.LValue) bool {
+func (s *sorter) isLess(a, b vm.Value) bool {
 	s.m.chargeSteps(s.L, 1)
-	if s.less == vm.LNil {
-		return s.L.LessThan(a, b)
+	if s.less.IsNil() {
+		return s.L.Less(a, b)
 	}
-	s.L.Push(s.less)
-	s.L.Push(a)
-	s.L.Push(b)
-	s.L.Call(2, 1)
-	result := vm.LVAsBool(s.L.Get(-1))
-	s.L.Pop(1)
-	return result
+	return s.L.Apply(s.less, a, b).IsTrue()
 }
 
 func (s *sorter) sort(low, high int) {

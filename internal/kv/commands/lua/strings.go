@@ -3,7 +3,7 @@ package lua
 import (
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 func (m *Machine) stringLibrary() []libraryFunc {
@@ -44,7 +44,7 @@ func fromEnd(i int64, length int) int64 {
 	return max(i, 0)
 }
 
-func (m *Machine) stringByte(L *vm.LState) int {
+func (m *Machine) stringByte(L *vm.Stack) int {
 	s := argString(L, 1)
 	from := fromEnd(optionalInteger(L, 2, 1), len(s))
 	to := min(fromEnd(optionalInteger(L, 3, from), len(s)), int64(len(s)))
@@ -56,13 +56,13 @@ func (m *Machine) stringByte(L *vm.LState) int {
 		fail(L, "string slice too long")
 	}
 	for _, c := range []byte(s[from-1 : to]) {
-		L.Push(vm.LNumber(c))
+		L.Push(vm.Number(c))
 	}
 	return int(to - from + 1)
 }
 
-func (m *Machine) stringChar(L *vm.LState) int {
-	text := make([]byte, L.GetTop())
+func (m *Machine) stringChar(L *vm.Stack) int {
+	text := make([]byte, L.Top())
 	for i := range text {
 		c := argInt(L, i+1)
 		if c < 0 || c > 255 {
@@ -75,60 +75,60 @@ func (m *Machine) stringChar(L *vm.LState) int {
 }
 
 // stringDump returns a placeholder that cannot be loaded. Redis does not load bytecode either.
-func stringDump(L *vm.LState) int {
-	if f := argFunction(L, 1); f.IsG {
+func stringDump(L *vm.Stack) int {
+	if argFunction(L, 1).Go != nil {
 		fail(L, "unable to dump given function")
 	}
-	L.Push(vm.LString(bytecodeSignature))
+	L.Push(vm.String(bytecodeSignature))
 	return 1
 }
 
-func stringLen(L *vm.LState) int {
-	L.Push(vm.LNumber(len(argString(L, 1))))
+func stringLen(L *vm.Stack) int {
+	L.Push(vm.Number(len(argString(L, 1))))
 	return 1
 }
 
 // mapBytes returns a function that applies change to each byte of a string. Case conversion is ASCII-only.
-func (m *Machine) mapBytes(change func(byte) byte) vm.LGFunction {
-	return func(L *vm.LState) int {
+func (m *Machine) mapBytes(change func(byte) byte) vm.GoFunction {
+	return func(L *vm.Stack) int {
 		s := argString(L, 1)
 		m.chargeBytes(L, len(s))
 		text := []byte(s)
 		for i, c := range text {
 			text[i] = change(c)
 		}
-		L.Push(vm.LString(text))
+		L.Push(vm.String(string(text)))
 		return 1
 	}
 }
 
-func (m *Machine) stringRep(L *vm.LState) int {
+func (m *Machine) stringRep(L *vm.Stack) int {
 	s, n := argString(L, 1), max(argInt(L, 2), 0)
 	if len(s) == 0 {
 		n = 0
 	}
 	m.chargeBytes(L, len(s)*n)
-	L.Push(vm.LString(strings.Repeat(s, n)))
+	L.Push(vm.String(strings.Repeat(s, n)))
 	return 1
 }
 
-func (m *Machine) stringReverse(L *vm.LState) int {
+func (m *Machine) stringReverse(L *vm.Stack) int {
 	s := argString(L, 1)
 	m.chargeBytes(L, len(s))
 	text := make([]byte, len(s))
 	for i := range text {
 		text[i] = s[len(s)-1-i]
 	}
-	L.Push(vm.LString(text))
+	L.Push(vm.String(string(text)))
 	return 1
 }
 
-func (m *Machine) stringSub(L *vm.LState) int {
+func (m *Machine) stringSub(L *vm.Stack) int {
 	s := argString(L, 1)
 	from := max(fromEnd(argInteger(L, 2), len(s)), 1)
 	to := min(fromEnd(optionalInteger(L, 3, -1), len(s)), int64(len(s)))
 	if from > to {
-		L.Push(vm.LString(""))
+		L.Push(vm.String(""))
 		return 1
 	}
 	m.pushSubstring(L, s[from-1:to])
@@ -136,28 +136,28 @@ func (m *Machine) stringSub(L *vm.LState) int {
 }
 
 // pushSubstring pushes a copy of part, so that the original string is not retained.
-func (m *Machine) pushSubstring(L *vm.LState, part string) {
+func (m *Machine) pushSubstring(L *vm.Stack, part string) {
 	m.chargeBytes(L, len(part))
-	L.Push(vm.LString(strings.Clone(part)))
+	L.Push(vm.String(strings.Clone(part)))
 }
 
-func (m *Machine) stringFind(L *vm.LState) int { return m.search(L, true) }
+func (m *Machine) stringFind(L *vm.Stack) int { return m.search(L, true) }
 
-func (m *Machine) stringMatch(L *vm.LState) int { return m.search(L, false) }
+func (m *Machine) stringMatch(L *vm.Stack) int { return m.search(L, false) }
 
-func (m *Machine) search(L *vm.LState, isFind bool) int {
+func (m *Machine) search(L *vm.Stack, isFind bool) int {
 	s, p := argString(L, 1), argString(L, 2)
 	start := int(min(max(fromEnd(optionalInteger(L, 3, 1), len(s))-1, 0), int64(len(s))))
 	special, _, _ := strings.Cut(p, "\x00")
-	if isFind && (vm.LVAsBool(L.Get(4)) || !strings.ContainsAny(special, "^$*+?.([%-")) {
+	if isFind && (L.Get(4).IsTrue() || !strings.ContainsAny(special, "^$*+?.([%-")) {
 		m.chargeSteps(L, (len(s)-start)/64)
 		i := strings.Index(s[start:], p)
 		if i < 0 {
-			L.Push(vm.LNil)
+			L.Push(vm.Nil)
 			return 1
 		}
-		L.Push(vm.LNumber(start + i + 1))
-		L.Push(vm.LNumber(start + i + len(p)))
+		L.Push(vm.Number(start + i + 1))
+		L.Push(vm.Number(start + i + len(p)))
 		return 2
 	}
 	t := newMatcher(m, L, s, p)
@@ -170,15 +170,15 @@ func (m *Machine) search(L *vm.LState, isFind bool) int {
 			if !isFind {
 				return t.pushCaptures(start, end, true)
 			}
-			L.Push(vm.LNumber(start + 1))
-			L.Push(vm.LNumber(end))
+			L.Push(vm.Number(start + 1))
+			L.Push(vm.Number(end))
 			return 2 + t.pushCaptures(start, end, false)
 		}
 		if anchored {
 			break
 		}
 	}
-	L.Push(vm.LNil)
+	L.Push(vm.Nil)
 	return 1
 }
 
@@ -204,16 +204,16 @@ func (m *matcher) pushCapture(i, start, end int) {
 	case m.captures[i].length == openCapture:
 		fail(m.L, "unfinished capture")
 	case m.captures[i].length == positionCapture:
-		m.L.Push(vm.LNumber(m.captures[i].start + 1))
+		m.L.Push(vm.Number(m.captures[i].start + 1))
 	default:
 		m.m.pushSubstring(m.L, m.captured(i))
 	}
 }
 
-func (m *Machine) stringGmatch(L *vm.LState) int {
+func (m *Machine) stringGmatch(L *vm.Stack) int {
 	s, p := argString(L, 1), argString(L, 2)
 	start := 0
-	L.Push(L.NewFunction(func(L *vm.LState) int {
+	L.Push(L.NewFunction(func(L *vm.Stack) int {
 		t := newMatcher(m, L, s, p)
 		for ; start <= len(s); start++ {
 			if end := t.find(start, 0); end >= 0 {
@@ -225,6 +225,6 @@ func (m *Machine) stringGmatch(L *vm.LState) int {
 			}
 		}
 		return 0
-	}))
+	}).Value())
 	return 1
 }

@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 func (m *Machine) structLibrary() []libraryFunc {
@@ -18,13 +18,13 @@ const maxStructInteger = 32
 // structFormat reads a format such as ">I2i4c0", option by option.
 type structFormat struct {
 	m         *Machine
-	L         *vm.LState
+	L         *vm.Stack
 	rest      string
 	big       bool
 	alignment int
 }
 
-func (m *Machine) newStructFormat(L *vm.LState) *structFormat {
+func (m *Machine) newStructFormat(L *vm.Stack) *structFormat {
 	return &structFormat{m: m, L: L, rest: cutAtNUL(argString(L, 1)), alignment: 1}
 }
 
@@ -90,7 +90,7 @@ func (f *structFormat) order() byteOrder {
 	return binary.LittleEndian
 }
 
-func (m *Machine) structPack(L *vm.LState) int {
+func (m *Machine) structPack(L *vm.Stack) int {
 	f := m.newStructFormat(L)
 	var out []byte
 	argument := 2
@@ -130,7 +130,7 @@ func (m *Machine) structPack(L *vm.LState) int {
 		}
 		argument++
 	}
-	L.Push(vm.LString(out))
+	L.Push(vm.String(string(out)))
 	return 1
 }
 
@@ -153,7 +153,7 @@ func reverse(b []byte) {
 	}
 }
 
-func (f *structFormat) integer(data string, isSigned bool) vm.LValue {
+func (f *structFormat) integer(data string, isSigned bool) vm.Value {
 	b := []byte(data)
 	if !f.big {
 		reverse(b)
@@ -163,15 +163,15 @@ func (f *structFormat) integer(data string, isSigned bool) vm.LValue {
 		value = value<<8 | uint64(c)
 	}
 	if !isSigned {
-		return vm.LNumber(value)
+		return vm.Number(value)
 	}
 	if unused := 64 - 8*len(b); unused > 0 && len(b) > 0 {
-		return vm.LNumber(int64(value<<unused) >> unused)
+		return vm.Number(int64(value<<unused) >> unused)
 	}
-	return vm.LNumber(int64(value))
+	return vm.Number(int64(value))
 }
 
-func (m *Machine) structUnpack(L *vm.LState) int {
+func (m *Machine) structUnpack(L *vm.Stack) int {
 	f := m.newStructFormat(L)
 	data := argString(L, 2)
 	start := optionalInteger(L, 3, 1)
@@ -196,16 +196,16 @@ func (m *Machine) structUnpack(L *vm.LState) int {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'T', 'i', 'I':
 			L.Push(f.integer(data[position:position+size], isLower(option)))
 		case 'f':
-			L.Push(vm.LNumber(fromBits32(f.order().Uint32([]byte(data[position : position+4])))))
+			L.Push(vm.Number(fromBits32(f.order().Uint32([]byte(data[position : position+4])))))
 		case 'd':
-			L.Push(vm.LNumber(fromBits(f.order().Uint64([]byte(data[position : position+8])))))
+			L.Push(vm.Number(fromBits(f.order().Uint64([]byte(data[position : position+8])))))
 		case 'c':
 			if size == 0 { // the previous value is the length
-				length, ok := asNumber(L.Get(-1))
+				length, ok := asNumber(L.Last())
 				if results == 0 || !ok {
 					fail(L, "format 'c0' needs a previous size")
 				}
-				L.Pop(1)
+				L.Pop()
 				results--
 				if length < 0 || length > float64(len(data)) {
 					length = float64(len(data)) + 1
@@ -228,11 +228,11 @@ func (m *Machine) structUnpack(L *vm.LState) int {
 		results++
 		position += size
 	}
-	L.Push(vm.LNumber(position + 1))
+	L.Push(vm.Number(position + 1))
 	return results + 1
 }
 
-func (m *Machine) structSize(L *vm.LState) int {
+func (m *Machine) structSize(L *vm.Stack) int {
 	f := m.newStructFormat(L)
 	position := 0
 	for f.rest != "" {
@@ -245,6 +245,6 @@ func (m *Machine) structSize(L *vm.LState) int {
 		}
 		position += skipped + size
 	}
-	L.Push(vm.LNumber(position))
+	L.Push(vm.Number(position))
 	return 1
 }

@@ -3,73 +3,62 @@ package lua
 import (
 	"math"
 
-	vm "github.com/yuin/gopher-lua"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
-// gopher-lua sizes a table's array part to its largest index and finds the length by scanning from the end. All array
-// writes therefore go through this file, which charges for memory before it is allocated and trims trailing nils.
+// A table's list has a slot for each index up to its largest. All writes to lists therefore go through this file, which charges for
+// memory before it is allocated.
 
 // store sets t[key], without metamethods.
-func (m *Machine) store(L *vm.LState, t *vm.LTable, key, value vm.LValue) {
-	switch k := key.(type) {
-	case vm.LString:
-		t.RawSetString(string(k), value)
+func (m *Machine) store(L *vm.Stack, t *vm.Table, key, value vm.Value) {
+	if i, ok := vm.ListIndex(key); ok {
+		m.storeAt(L, t, i, value)
 		return
-	case vm.LNumber:
-		f := float64(k)
-		if f >= 1 && f <= maxArray && f == math.Trunc(f) {
-			m.storeAt(L, t, int(f), value)
-			return
-		}
-		if math.IsNaN(f) {
-			fail(L, "table index is NaN")
-		}
-		if f == maxArray+1 && t.Len() == maxArray {
-			fail(L, "table overflow: a table has room for a list of %d elements", maxArray)
-		}
-	case *vm.LNilType:
-		fail(L, "table index is nil")
 	}
-	t.RawSetH(key, value)
+	checkKey(L, key)
+	if t.Len() == vm.MaxIndex && key.Equals(vm.Number(vm.MaxIndex+1)) {
+		fail(L, "table overflow: a table has room for a list of %d elements", vm.MaxIndex)
+	}
+	t.Set(key, value)
 }
 
-func (m *Machine) storeAt(L *vm.LState, t *vm.LTable, i int, value vm.LValue) {
+func checkKey(L *vm.Stack, key vm.Value) {
+	if key.IsNil() {
+		fail(L, "table index is nil")
+	}
+	if f, ok := key.Number(); ok && math.IsNaN(f) {
+		fail(L, "table index is NaN")
+	}
+}
+
+func (m *Machine) storeAt(L *vm.Stack, t *vm.Table, i int, value vm.Value) {
 	length := t.Len()
 	if m.dialect != Legacy {
 		m.noteStore(L, t, i, length, value)
 	}
-	switch {
-	case value != vm.LNil:
-		if i > length+1 {
-			m.chargeBytes(L, (i-length)*slotBytes)
-		}
-		t.RawSetInt(i, value)
-	case i < length:
-		t.RawSetInt(i, vm.LNil)
-	case i == length:
-		t.RawSetInt(i, vm.LNil)
-		for ; length > 0 && t.RawGetInt(length) == vm.LNil; length-- {
-			t.Remove(-1)
-		}
+	if i > length+1 && !value.IsNil() {
+		m.chargeBytes(L, (i-length)*slotBytes)
 	}
+	t.SetAt(i, value)
 }
 
 // setIndex performs object[key] = value with metamethods. object was argument n.
-func (m *Machine) setIndex(L *vm.LState, object, key, value vm.LValue, n int) {
+func (m *Machine) setIndex(L *vm.Stack, object, key, value vm.Value, n int) {
 	for range 100 {
-		t, isTable := object.(*vm.LTable)
-		if isTable && (t.Metatable == vm.LNil || t.RawGet(key) != vm.LNil) {
+		t, isTable := object.Table()
+		if isTable && (t.Metatable == nil || !t.Get(key).IsNil()) {
 			m.store(L, t, key, value)
 			return
 		}
 		if !isTable {
 			operandError(L, "index", object, argumentRegister(L, n))
 		}
-		switch next := L.GetMetaField(t, "__newindex").(type) {
-		case *vm.LNilType:
+		next := L.Metamethod(object, "__newindex")
+		switch next.Type() {
+		case vm.TypeNil:
 			m.store(L, t, key, value)
 			return
-		case *vm.LFunction:
+		case vm.TypeFunction:
 			L.Push(next)
 			L.Push(object)
 			L.Push(key)
@@ -84,38 +73,33 @@ func (m *Machine) setIndex(L *vm.LState, object, key, value vm.LValue, n int) {
 }
 
 // set implements "t[key] = value".
-func (m *Machine) set(L *vm.LState) int {
+func (m *Machine) set(L *vm.Stack) int {
 	m.setIndex(L, L.Get(1), L.Get(2), L.Get(3), 1)
 	return 0
 }
 
 // next returns the entry after key, or nil at the end. It visits the array part in index order, then the other keys in
 // insertion order.
-func (m *Machine) next(L *vm.LState, t *vm.LTable, key vm.LValue) (vm.LValue, vm.LValue) {
+func (m *Machine) next(L *vm.Stack, t *vm.Table, key vm.Value) (vm.Value, vm.Value) {
 	before := 0
-	if k, ok := key.(vm.LNumber); ok && k >= 1 && k <= maxArray && k == vm.LNumber(int(k)) {
-		if before = int(k); before > t.Len() { // the array shrank during iteration
-			before = t.Len()
-			key = vm.LNumber(before)
-			if before == 0 {
-				key = vm.LNil
-			}
-		}
+	if index, ok := vm.ListIndex(key); ok {
+		before = min(index, t.Len()) // the list may have shrunk
 	}
 	following, value := t.Next(key)
-	if following == vm.LValue(layoutKey) {
+	if following.Equals(layoutKey) {
 		following, value = t.Next(following)
 	}
-	if k, ok := following.(vm.LNumber); ok && int(k) > before+16 && (k <= vm.LNumber(t.Len()) || !m.env.FreeLargeKeys) {
+	k, isNumber := following.Number()
+	if isNumber && int(k) > before+16 && (k <= float64(t.Len()) || !m.env.FreeLargeKeys) {
 		m.chargeSteps(L, (int(k)-before)/16) // charge for skipping a long gap
 	}
 	return following, value
 }
 
 // each calls f for every entry of t.
-func (m *Machine) each(L *vm.LState, t *vm.LTable, f func(key, value vm.LValue)) {
+func (m *Machine) each(L *vm.Stack, t *vm.Table, f func(key, value vm.Value)) {
 	t = m.unwrapFrozen(t)
-	for key, value := m.next(L, t, vm.LNil); key != vm.LNil; key, value = m.next(L, t, key) {
+	for key, value := m.next(L, t, vm.Nil); !key.IsNil(); key, value = m.next(L, t, key) {
 		m.chargeSteps(L, 1)
 		f(key, value)
 	}

@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 
-	vm "github.com/yuin/gopher-lua"
+	gopher "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // Names of the functions that replace operators. The compiled function has them as upvalues. They are not valid identifiers, so
@@ -37,19 +39,45 @@ const (
 )
 
 // Compile returns the main function of a script, and modifies its statements. chunk is the name used in error messages.
-func Compile(statements []ast.Stmt, chunk string, parseNumber func(string) (float64, bool)) (*vm.FunctionProto, error) {
+func Compile(statements []ast.Stmt, chunk string, parseNumber func(string) (float64, bool)) (*vm.Prototype, error) {
 	body, err := (&rewriter{parseNumber: parseNumber}).rewrite(statements)
 	if err != nil {
 		return nil, fmt.Errorf("%s:%w", chunk, err)
 	}
 	operators := &ast.LocalAssignStmt{Names: []string{Concat, Power, Modulo, Set, Key, Bound, Extend}}
 	operators.SetLine(1)
-	outer, err := vm.Compile([]ast.Stmt{operators, body}, chunk)
-	if limit, ok := errors.AsType[*vm.CompileError](err); ok {
+	outer, err := gopher.Compile([]ast.Stmt{operators, body}, chunk)
+	if limit, ok := errors.AsType[*gopher.CompileError](err); ok {
 		return nil, fmt.Errorf("%s:%d: %s", chunk, limit.Line, limit.Message)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return outer.FunctionPrototypes[0], nil
+	return convert(outer.FunctionPrototypes[0]), nil
+}
+
+// convert returns a function for package vm, which has the same instructions.
+func convert(from *gopher.FunctionProto) *vm.Prototype {
+	p := &vm.Prototype{
+		Parameters: int(from.NumParameters), Registers: int(from.NumUsedRegisters),
+		IsVararg: from.IsVarArg&gopher.VarArgIsVarArg != 0, NeedsArg: from.IsVarArg&gopher.VarArgNeedsArg != 0,
+		Source: from.SourceName, Lines: from.DbgSourcePositions, Upvalues: from.DbgUpvalues,
+	}
+	for _, i := range from.Code {
+		p.Code = append(p.Code, vm.Instruction(i))
+	}
+	for _, c := range from.Constants { // they are all numbers or strings
+		if n, ok := c.(gopher.LNumber); ok {
+			p.Constants = append(p.Constants, vm.Number(float64(n)))
+		} else {
+			p.Constants = append(p.Constants, vm.String(c.String()))
+		}
+	}
+	for _, l := range from.DbgLocals {
+		p.Locals = append(p.Locals, &vm.Local{Name: l.Name, Start: l.StartPc, End: l.EndPc})
+	}
+	for _, inner := range from.FunctionPrototypes {
+		p.Inner = append(p.Inner, convert(inner))
+	}
+	return p
 }

@@ -1,24 +1,8 @@
 package codegen
 
-import (
-	"reflect"
-	"unsafe"
+import "github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 
-	vm "github.com/yuin/gopher-lua"
-)
-
-// An instruction has the opcode in its top 6 bits, then the operands A (8 bits), C and B (9 bits each). A wide operand
-// takes the bits of C and B.
 const (
-	opShift = 26
-	aShift  = 18
-	cShift  = 9
-
-	maxOperand  = 1<<9 - 1
-	maxWide     = 1<<18 - 1
-	maxJump     = maxWide >> 1
-	constantBit = 1 << 8 // in B or C: the operand is a constant
-
 	maxRegisters = 250
 	noRegister   = 255 // A of the pseudo-instructions that list a closure's upvalues
 )
@@ -26,8 +10,8 @@ const (
 // assembler collects the instructions and constants of one function, and allocates its registers.
 type assembler struct {
 	source    *unit
-	proto     *vm.FunctionProto
-	constants map[vm.LValue]int
+	proto     *vm.Prototype
+	constants map[any]int
 	free      int // the first unused register
 	used      int // the highest value of free
 }
@@ -41,30 +25,30 @@ type label struct {
 
 func (a *assembler) pc() int { return len(a.proto.Code) }
 
-func (a *assembler) emit(op, ra, b, c int) {
-	a.proto.Code = append(a.proto.Code, uint32(op<<opShift|ra<<aShift|c<<cShift|b))
-	a.proto.DbgSourcePositions = append(a.proto.DbgSourcePositions, a.source.line)
+func (a *assembler) emit(op vm.Op, ra, b, c int) {
+	a.proto.Code = append(a.proto.Code, vm.Encode(op, ra, b, c))
+	a.proto.Lines = append(a.proto.Lines, a.source.line)
 }
 
-func (a *assembler) emitWide(op, ra, wide int) {
-	if wide > maxWide {
-		a.source.fail("function has more than %d constants or inner functions", maxWide)
+func (a *assembler) emitWide(op vm.Op, ra, wide int) {
+	if wide > vm.MaxWide {
+		a.source.fail("function has more than %d constants or inner functions", vm.MaxWide)
 	}
 	a.emit(op, ra, wide, 0)
 }
 
 // setLine attributes the last instruction to a line.
-func (a *assembler) setLine(line int) { a.proto.DbgSourcePositions[a.pc()-1] = line }
+func (a *assembler) setLine(line int) { a.proto.Lines[a.pc()-1] = line }
 
 // retarget makes the last instruction write to another register.
 func (a *assembler) retarget(register int) {
 	last := &a.proto.Code[a.pc()-1]
-	*last = *last&^(0xff<<aShift) | uint32(register<<aShift)
+	*last = vm.Encode(last.Op(), register, last.Wide(), 0)
 }
 
-func (a *assembler) jump(to *label) { a.emitJump(vm.OP_JMP, 0, to) }
+func (a *assembler) jump(to *label) { a.emitJump(vm.OpJump, 0, to) }
 
-func (a *assembler) emitJump(op, ra int, to *label) {
+func (a *assembler) emitJump(op vm.Op, ra int, to *label) {
 	a.emit(op, ra, 0, 0)
 	if to.placed {
 		a.link(a.pc()-1, to.pc)
@@ -83,10 +67,10 @@ func (a *assembler) place(l *label) {
 
 func (a *assembler) link(from, to int) {
 	distance := to - from - 1
-	if distance > maxJump || distance < -maxJump {
+	if distance > vm.MaxOffset || distance < -vm.MaxOffset {
 		a.source.fail("control structure too long")
 	}
-	a.proto.Code[from] |= uint32(distance + maxJump)
+	a.proto.Code[from] |= vm.Instruction(distance + vm.MaxOffset)
 }
 
 // reserve allocates n registers and returns the first.
@@ -99,33 +83,23 @@ func (a *assembler) reserve(n int) int {
 }
 
 // constant returns the index of a constant.
-func (a *assembler) constant(v vm.LValue) int {
-	i, ok := a.constants[v]
+func (a *assembler) constant(v vm.Value) int {
+	i, ok := a.constants[v.Key()]
 	if !ok {
 		if a.constants == nil {
-			a.constants = map[vm.LValue]int{}
+			a.constants = map[any]int{}
 		}
 		i = len(a.proto.Constants)
-		a.constants[v] = i
+		a.constants[v.Key()] = i
 		a.proto.Constants = append(a.proto.Constants, v)
 	}
 	return i
 }
 
 // assemble completes the function.
-func (a *assembler) assemble() *vm.FunctionProto {
-	a.proto.NumUsedRegisters = uint8(a.used + 2) // a tail call loses the last register of the new frame
+func (a *assembler) assemble() *vm.Prototype {
+	a.proto.Registers = a.used + 2 // a tail call loses the last register of the new frame
 	a.mergeMoves()
-
-	// The virtual machine reads names from a second, unexported list of the constants.
-	names := make([]string, len(a.proto.Constants))
-	for i, c := range a.proto.Constants {
-		if s, ok := c.(vm.LString); ok {
-			names[i] = string(s)
-		}
-	}
-	field := reflect.ValueOf(a.proto).Elem().FieldByName("stringConstants")
-	reflect.NewAt(field.Type(), unsafe.Pointer(field.UnsafeAddr())).Elem().Set(reflect.ValueOf(names))
 	return a.proto
 }
 
@@ -133,7 +107,7 @@ func (a *assembler) assemble() *vm.FunctionProto {
 func (a *assembler) mergeMoves() {
 	code := a.proto.Code
 	isMove := func(pc int) bool {
-		return pc < len(code) && int(code[pc]>>opShift) == vm.OP_MOVE && code[pc]>>aShift&0xff != noRegister
+		return pc < len(code) && code[pc].Op() == vm.OpMove && code[pc].A() != noRegister
 	}
 	for pc := 0; pc < len(code); pc++ {
 		more := 0
@@ -141,7 +115,7 @@ func (a *assembler) mergeMoves() {
 			more++
 		}
 		if more > 0 {
-			code[pc] = code[pc]&(1<<opShift-1) | uint32(vm.OP_MOVEN<<opShift|more<<cShift)
+			code[pc] = vm.Encode(vm.OpMoves, code[pc].A(), code[pc].B(), more)
 			pc += more
 		}
 	}

@@ -1,8 +1,9 @@
 package codegen
 
 import (
-	vm "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // target is the left side of an assignment: a variable, or a field whose table and key have been evaluated.
@@ -83,9 +84,9 @@ func (f *function) store(t target, v value) {
 	case t.name == "":
 		f.storeField(t.table, t.key, v)
 	case variable == nil:
-		f.emitWide(vm.OP_SETGLOBAL, f.inRegister(v), f.constant(vm.LString(t.name)))
+		f.emitWide(vm.OpSetGlobal, f.inRegister(v), f.constant(vm.String(t.name)))
 	case variable.owner != f:
-		f.emit(vm.OP_SETUPVAL, f.inRegister(v), f.upvalue(variable), 0)
+		f.emit(vm.OpSetUpvalue, f.inRegister(v), f.upvalue(variable), 0)
 	case v.movable:
 		f.retarget(variable.register)
 	default:
@@ -94,8 +95,8 @@ func (f *function) store(t target, v value) {
 }
 
 func (f *function) storeField(table, key, v value) {
-	if _, ok := key.constant.(vm.LString); ok {
-		f.emit(vm.OP_SETTABLEKS, table.register, f.operand(key), f.operand(v))
+	if key.constant != nil && key.constant.Type() == vm.TypeString {
+		f.emit(vm.OpSetField, table.register, f.operand(key), f.operand(v))
 		return
 	}
 	f.callRuntime(f.runtime.Set, 0, arguments{base: f.reserve(4), values: []value{table, key, v}})

@@ -1,8 +1,9 @@
 package codegen
 
 import (
-	vm "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // all is a number of values that is known only at run time. Instructions encode numbers of values plus one.
@@ -22,14 +23,14 @@ func isMultiple(e ast.Expr) bool {
 // pushResults puts n results of a call or of "..." into the next registers.
 func (f *function) pushResults(e ast.Expr, n int) {
 	if call, ok := e.(*ast.FuncCallExpr); ok {
-		f.call(call, vm.OP_CALL, n)
+		f.call(call, vm.OpCall, n)
 		return
 	}
-	if f.proto.IsVarArg == 0 {
+	if !f.proto.IsVararg {
 		f.fail("cannot use '...' outside a vararg function near '...'")
 	}
-	f.proto.IsVarArg &^= vm.VarArgNeedsArg
-	f.emit(vm.OP_VARARG, f.reserve(max(n, 0)), n+1, 0)
+	f.proto.NeedsArg = false
+	f.emit(vm.OpVararg, f.reserve(max(n, 0)), n+1, 0)
 }
 
 // pushList puts all values of a list into the next registers. It returns the number of values from register first on.
@@ -55,19 +56,19 @@ func (f *function) pushExactly(list []ast.Expr, n int) {
 		}
 	}
 	if missing := end - f.free; missing > 0 {
-		f.emit(vm.OP_LOADNIL, f.reserve(missing), end-1, 0)
+		f.emit(vm.OpLoadNil, f.reserve(missing), end-1, 0)
 	}
 	f.free = end
 }
 
 // call compiles a call or a tail call whose results go to the next registers.
-func (f *function) call(e *ast.FuncCallExpr, op, results int) {
+func (f *function) call(e *ast.FuncCallExpr, op vm.Op, results int) {
 	base := f.free
 	if e.Func != nil {
 		f.push(e.Func)
 	} else {
 		receiver := f.inRegister(f.evaluate(e.Receiver))
-		f.result(base, vm.OP_SELF, receiver, f.operand(value{constant: vm.LString(e.Method)}))
+		f.result(base, vm.OpSelf, receiver, f.operand(constant(vm.String(e.Method))))
 		f.reserve(1)
 	}
 	line := f.line
@@ -96,12 +97,12 @@ func (f *function) arguments(list ...ast.Expr) arguments {
 }
 
 // callRuntime calls a function of the runtime for no result or one.
-func (f *function) callRuntime(function *vm.LFunction, results int, args arguments) value {
-	f.load(args.base, value{constant: function})
+func (f *function) callRuntime(function *vm.Function, results int, args arguments) value {
+	f.load(args.base, constant(function.Value()))
 	for i, v := range args.values {
 		f.load(args.base+1+i, v)
 	}
-	f.emit(vm.OP_CALL, args.base, len(args.values)+1, results+1)
+	f.emit(vm.OpCall, args.base, len(args.values)+1, results+1)
 	f.free = args.base + results
 	return value{register: args.base}
 }

@@ -1,8 +1,9 @@
 package codegen
 
 import (
-	vm "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // branch jumps to a label if the truth of an expression is as given, and otherwise falls through.
@@ -18,9 +19,9 @@ func (f *function) branch(e ast.Expr, truth bool, to *label) {
 		f.jump(to)
 	default:
 		if v := f.evaluate(e); v.constant == nil {
-			f.emit(vm.OP_TEST, v.register, 0, bit(truth))
+			f.emit(vm.OpTest, v.register, 0, bit(truth))
 			f.jump(to)
-		} else if vm.LVAsBool(v.constant) == truth {
+		} else if v.constant.IsTrue() == truth {
 			f.jump(to)
 		}
 	}
@@ -34,7 +35,7 @@ func (f *function) branchWithValue(e ast.Expr, truth bool, to *label) {
 		return
 	}
 	base := f.free
-	f.result(base, vm.OP_TESTSET, f.inRegister(f.evaluate(e)), bit(truth))
+	f.result(base, vm.OpTestSet, f.inRegister(f.evaluate(e)), bit(truth))
 	f.jump(to)
 	f.free = base
 }
@@ -54,7 +55,8 @@ func (f *function) shortCircuit(e *ast.LogicalOpExpr, truth bool, to *label, bra
 // logical compiles "and" or "or" for its value.
 func (f *function) logical(e *ast.LogicalOpExpr) value {
 	decisive := e.Operator == "or"
-	if c := f.literal(e.Lhs); c != nil && vm.LVAsBool(c) != decisive {
+	c := f.literal(e.Lhs)
+	if c != nil && c.IsTrue() != decisive {
 		return f.evaluate(e.Rhs)
 	}
 	var end label
@@ -69,9 +71,9 @@ func (f *function) comparison(e *ast.RelationalOpExpr) value {
 	var isTrue label
 	f.branch(e, true, &isTrue)
 	r := f.reserve(1)
-	f.emit(vm.OP_LOADBOOL, r, 0, 1) // skips the next instruction
+	f.emit(vm.OpLoadBool, r, 0, 1) // skips the next instruction
 	f.place(&isTrue)
-	f.emit(vm.OP_LOADBOOL, r, 1, 0)
+	f.emit(vm.OpLoadBool, r, 1, 0)
 	return value{register: r}
 }
 
@@ -81,17 +83,17 @@ func (f *function) compare(e *ast.RelationalOpExpr, truth bool) {
 	a, b := f.operand(left), f.operand(right)
 	switch e.Operator {
 	case "==":
-		f.emit(vm.OP_EQ, bit(truth), a, b)
+		f.emit(vm.OpEqual, bit(truth), a, b)
 	case "~=":
-		f.emit(vm.OP_EQ, bit(!truth), a, b)
+		f.emit(vm.OpEqual, bit(!truth), a, b)
 	case "<":
-		f.emit(vm.OP_LT, bit(truth), a, b)
+		f.emit(vm.OpLess, bit(truth), a, b)
 	case "<=":
-		f.emit(vm.OP_LE, bit(truth), a, b)
+		f.emit(vm.OpLessEqual, bit(truth), a, b)
 	case ">":
-		f.emit(vm.OP_LT, bit(truth), b, a)
+		f.emit(vm.OpLess, bit(truth), b, a)
 	case ">=":
-		f.emit(vm.OP_LE, bit(truth), b, a)
+		f.emit(vm.OpLessEqual, bit(truth), b, a)
 	}
 }
 

@@ -3,17 +3,28 @@ package codegen
 import (
 	"math"
 
-	vm "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // value is the result of an expression: a constant, or the contents of a register. The register belongs to a local
 // variable, or was the first free one before the expression.
 type value struct {
-	constant vm.LValue
+	constant *vm.Value
 	register int
 	// movable is set if only the last instruction writes the result, so that it can be retargeted to another register.
 	movable bool
+}
+
+func constant(v vm.Value) value { return value{constant: &v} }
+
+// number returns the value if it is a numeric constant.
+func (v value) number() (_ float64, ok bool) {
+	if v.constant == nil {
+		return 0, false
+	}
+	return v.constant.Number()
 }
 
 // evaluate compiles an expression for one result. Constants and local variables need no code.
@@ -27,25 +38,25 @@ func (f *function) evaluate(e ast.Expr) value {
 	case *ast.IdentExpr:
 		return f.read(e.Value)
 	case *ast.AttrGetExpr:
-		table, op := f.inRegister(f.evaluate(e.Object)), vm.OP_GETTABLE
+		table, op := f.inRegister(f.evaluate(e.Object)), vm.OpGetTable
 		if isString(e.Key) {
-			op = vm.OP_GETTABLEKS
+			op = vm.OpGetField
 		}
 		return f.result(base, op, table, f.operand(f.evaluate(e.Key)))
 	case *ast.ArithmeticOpExpr:
 		return f.arithmetic(e)
 	case *ast.UnaryMinusOpExpr:
 		v := f.evaluate(e.Expr)
-		if n, ok := v.constant.(vm.LNumber); ok {
-			return value{constant: -n}
+		if n, ok := v.number(); ok {
+			return constant(vm.Number(-n))
 		}
-		return f.result(base, vm.OP_UNM, f.inRegister(v), 0)
+		return f.result(base, vm.OpNegate, f.inRegister(v), 0)
 	case *ast.UnaryNotOpExpr:
 		v := f.evaluate(e.Expr)
 		if v.constant != nil {
-			return value{constant: vm.LBool(vm.LVIsFalse(v.constant))}
+			return constant(vm.Bool(!v.constant.IsTrue()))
 		}
-		return f.result(base, vm.OP_NOT, v.register, 0)
+		return f.result(base, vm.OpNot, v.register, 0)
 	case *ast.UnaryLenOpExpr:
 		return f.callRuntime(f.runtime.Length, 1, f.arguments(e.Expr))
 	case *ast.StringConcatOpExpr:
@@ -64,22 +75,22 @@ func (f *function) evaluate(e ast.Expr) value {
 }
 
 // literal returns the value of nil, true, false, a number or a string, and nil for other expressions.
-func (f *function) literal(e ast.Expr) vm.LValue {
+func (f *function) literal(e ast.Expr) *vm.Value {
 	switch e := e.(type) {
 	case *ast.NilExpr:
-		return vm.LNil
+		return new(vm.Nil)
 	case *ast.TrueExpr:
-		return vm.LTrue
+		return new(vm.True)
 	case *ast.FalseExpr:
-		return vm.LFalse
+		return new(vm.False)
 	case *ast.StringExpr:
-		return vm.LString(e.Value)
+		return new(vm.String(e.Value))
 	case *ast.NumberExpr:
 		n, ok := f.runtime.Number(e.Value)
 		if !ok {
 			f.fail("malformed number near '%s'", e.Value)
 		}
-		return vm.LNumber(n)
+		return new(vm.Number(n))
 	}
 	return nil
 }
@@ -88,23 +99,23 @@ func (f *function) read(name string) value {
 	switch v := f.variables[name]; {
 	case v == nil:
 		r := f.reserve(1)
-		f.emitWide(vm.OP_GETGLOBAL, r, f.constant(vm.LString(name)))
+		f.emitWide(vm.OpGetGlobal, r, f.constant(vm.String(name)))
 		return value{register: r, movable: true}
 	case v.owner != f:
-		return f.result(f.free, vm.OP_GETUPVAL, f.upvalue(v), 0)
+		return f.result(f.free, vm.OpGetUpvalue, f.upvalue(v), 0)
 	default:
 		return value{register: v.register}
 	}
 }
 
 // result frees the operands' registers, and emits an instruction that writes to the first of them.
-func (f *function) result(base, op, b, c int) value {
+func (f *function) result(base int, op vm.Op, b, c int) value {
 	f.free = base
 	f.emit(op, f.reserve(1), b, c)
 	return value{register: base, movable: true}
 }
 
-var arithmeticOps = map[string]int{"+": vm.OP_ADD, "-": vm.OP_SUB, "*": vm.OP_MUL, "/": vm.OP_DIV}
+var arithmeticOps = map[string]vm.Op{"+": vm.OpAdd, "-": vm.OpSubtract, "*": vm.OpMultiply, "/": vm.OpDivide}
 
 func (f *function) arithmetic(e *ast.ArithmeticOpExpr) value {
 	base := f.free
@@ -128,25 +139,25 @@ func (f *function) arithmetic(e *ast.ArithmeticOpExpr) value {
 
 // fold computes an operation on two numeric constants.
 func (f *function) fold(operator string, left, right value) (value, bool) {
-	a, isNumber := left.constant.(vm.LNumber)
-	b, rightIsNumber := right.constant.(vm.LNumber)
+	a, isNumber := left.number()
+	b, rightIsNumber := right.number()
 	if !isNumber || !rightIsNumber || b == 0 && operator == "/" {
 		return value{}, false
 	}
-	n := f.runtime.Arithmetic[operator](float64(a), float64(b))
-	return value{constant: vm.LNumber(n)}, !math.IsNaN(n)
+	n := f.runtime.Arithmetic[operator](a, b)
+	return constant(vm.Number(n)), !math.IsNaN(n)
 }
 
 // concatenation compiles a chain a .. b .. c into one call.
 func (f *function) concatenation(e *ast.StringConcatOpExpr) value {
-	base := f.pushValue(value{constant: f.runtime.Concat})
+	base := f.pushValue(constant(f.runtime.Concat.Value()))
 	var rest ast.Expr
 	for more := true; more; e, more = rest.(*ast.StringConcatOpExpr) {
 		f.push(e.Lhs)
 		rest = e.Rhs
 	}
 	f.push(rest)
-	f.emit(vm.OP_CALL, base, f.free-base, 2)
+	f.emit(vm.OpCall, base, f.free-base, 2)
 	f.free = base + 1
 	return value{register: base}
 }
@@ -169,9 +180,9 @@ func (f *function) pushValue(v value) int {
 func (f *function) load(register int, v value) {
 	switch {
 	case v.constant != nil:
-		f.emitWide(vm.OP_LOADK, register, f.constant(v.constant))
+		f.emitWide(vm.OpLoad, register, f.constant(*v.constant))
 	case v.register != register:
-		f.emit(vm.OP_MOVE, register, v.register, 0)
+		f.emit(vm.OpMove, register, v.register, 0)
 	}
 }
 
@@ -186,8 +197,9 @@ func (f *function) inRegister(v value) int {
 // operand encodes a value for an instruction that accepts a register or one of the first constants.
 func (f *function) operand(v value) int {
 	if v.constant != nil {
-		if i := f.constant(v.constant); i < constantBit {
-			return i | constantBit
+		i := f.constant(*v.constant)
+		if i < vm.ConstantBit {
+			return i | vm.ConstantBit
 		}
 	}
 	return f.inRegister(v)

@@ -1,8 +1,9 @@
 package codegen
 
 import (
-	vm "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 const (
@@ -16,7 +17,7 @@ type variable struct {
 	block    *block
 	register int
 	shadows  *variable
-	debug    *vm.DbgLocalInfo
+	debug    *vm.Local
 }
 
 // block is a lexical scope.
@@ -52,11 +53,11 @@ func (f *function) enterLoop() *loop {
 func (f *function) leave() {
 	b := f.block
 	if b.captured {
-		f.emit(vm.OP_CLOSE, b.base, 0, 0)
+		f.emit(vm.OpClose, b.base, 0, 0)
 	}
 	for i := len(f.locals) - 1; i >= b.base; i-- {
 		v := f.locals[i]
-		v.debug.EndPc = f.pc()
+		v.debug.End = f.pc()
 		f.variables[v.debug.Name] = v.shadows
 	}
 	f.locals, f.free, f.block = f.locals[:b.base], b.base, b.parent
@@ -70,12 +71,12 @@ func (f *function) declare(names ...string) {
 		}
 		v := &variable{
 			owner: f, block: f.block, register: len(f.locals), shadows: f.variables[name],
-			debug: &vm.DbgLocalInfo{Name: name, StartPc: f.pc()},
+			debug: &vm.Local{Name: name, Start: f.pc()},
 		}
 		f.variables[name] = v
 		f.locals = append(f.locals, v)
 		f.block.count++
-		f.proto.DbgLocals = append(f.proto.DbgLocals, v.debug)
+		f.proto.Locals = append(f.proto.Locals, v.debug)
 	}
 }
 
@@ -91,7 +92,7 @@ func (f *function) upvalue(v *variable) int {
 		}
 		f.upvalues[v], v.block.captured = i, true
 		f.captures = append(f.captures, v)
-		f.proto.DbgUpvalues = append(f.proto.DbgUpvalues, v.debug.Name)
+		f.proto.Upvalues = append(f.proto.Upvalues, v.debug.Name)
 	}
 	return i
 }
@@ -154,6 +155,6 @@ func (f *function) goTo(name string) {
 			l.count = kept
 		}
 	}
-	f.emit(vm.OP_CLOSE, l.block.base+kept, 0, 0)
+	f.emit(vm.OpClose, l.block.base+kept, 0, 0)
 	f.jump(&l.label)
 }

@@ -1,8 +1,9 @@
 package codegen
 
 import (
-	vm "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
 // statements compiles the contents of the current block.
@@ -33,7 +34,7 @@ func (f *function) statement(s ast.Stmt) {
 	case *ast.FuncDefStmt:
 		f.definition(s)
 	case *ast.FuncCallStmt:
-		f.call(s.Expr.(*ast.FuncCallExpr), vm.OP_CALL, 0)
+		f.call(s.Expr.(*ast.FuncCallExpr), vm.OpCall, 0)
 	case *ast.DoBlockStmt:
 		f.scoped(s.Stmts)
 	case *ast.IfStmt:
@@ -52,7 +53,7 @@ func (f *function) statement(s ast.Stmt) {
 		if f.block.loop == nil {
 			f.fail("no loop to break")
 		}
-		f.emit(vm.OP_CLOSE, f.block.loop.base, 0, 0)
+		f.emit(vm.OpClose, f.block.loop.base, 0, 0)
 		f.jump(&f.block.loop.exit)
 	case *ast.LabelStmt:
 		f.placeLabel(s.Name)
@@ -106,7 +107,7 @@ func (f *function) repeatLoop(s *ast.RepeatStmt) {
 	if captured {
 		f.jump(&l.exit)
 		f.place(&again)
-		f.emit(vm.OP_CLOSE, l.base, 0, 0)
+		f.emit(vm.OpClose, l.base, 0, 0)
 		f.jump(&start)
 	} else {
 		for _, from := range again.pending {
@@ -125,21 +126,21 @@ func (f *function) numericLoop(s *ast.NumberForStmt) {
 	f.enter()
 	base, checked := f.free, !areNumbers(bounds)
 	if checked {
-		f.pushValue(value{constant: f.runtime.Bounds})
+		f.pushValue(constant(f.runtime.Bounds.Value()))
 	}
 	for _, e := range bounds {
 		f.push(e)
 	}
 	if checked {
-		f.emit(vm.OP_CALL, base, len(bounds)+1, len(bounds)+1)
+		f.emit(vm.OpCall, base, len(bounds)+1, len(bounds)+1)
 		f.free--
 	}
 	f.declare("(for index)", "(for limit)", "(for step)")
 	var body, next label
-	f.emitJump(vm.OP_FORPREP, base, &next)
+	f.emitJump(vm.OpForPrepare, base, &next)
 	l := f.loopBody(&body, s.Stmts, s.Name)
 	f.place(&next)
-	f.emitJump(vm.OP_FORLOOP, base, &body)
+	f.emitJump(vm.OpForLoop, base, &body)
 	f.place(&l.exit)
 	f.leave()
 }
@@ -170,7 +171,7 @@ func (f *function) genericLoop(s *ast.GenericForStmt) {
 	f.jump(&next)
 	l := f.loopBody(&body, s.Stmts, s.Names...)
 	f.place(&next)
-	f.emit(vm.OP_TFORLOOP, base, 0, len(s.Names))
+	f.emit(vm.OpIterate, base, 0, len(s.Names))
 	f.setLine(s.Exprs[0].Line())
 	f.jump(&body)
 	f.place(&l.exit)
@@ -192,14 +193,14 @@ func (f *function) returning(list []ast.Expr) {
 	base := f.free
 	if len(list) == 1 {
 		if !isMultiple(list[0]) {
-			f.emit(vm.OP_RETURN, f.inRegister(f.evaluate(list[0])), 2, 0)
+			f.emit(vm.OpReturn, f.inRegister(f.evaluate(list[0])), 2, 0)
 			return
 		}
 		if call, ok := list[0].(*ast.FuncCallExpr); ok {
-			f.call(call, vm.OP_TAILCALL, all)
-			f.emit(vm.OP_RETURN, base, 0, 0)
+			f.call(call, vm.OpTailCall, all)
+			f.emit(vm.OpReturn, base, 0, 0)
 			return
 		}
 	}
-	f.emit(vm.OP_RETURN, base, f.pushList(list, base)+1, 0)
+	f.emit(vm.OpReturn, base, f.pushList(list, base)+1, 0)
 }

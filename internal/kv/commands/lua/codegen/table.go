@@ -1,27 +1,25 @@
 package codegen
 
 import (
-	vm "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
-)
 
-// listBatch is the number of positional items that are stored at once, as the instruction SETLIST defines it.
-const listBatch = 50
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
+)
 
 // table compiles a table constructor. Fields with keys are stored as they come, and positional items in batches.
 func (f *function) table(e *ast.TableExpr) value {
 	items, plain := countItems(e)
 	table := f.reserve(1)
-	f.emit(vm.OP_NEWTABLE, table, min(items, maxOperand), min(len(e.Fields)-items, maxOperand))
+	f.emit(vm.OpNewTable, table, min(items, vm.MaxOperand), min(len(e.Fields)-items, vm.MaxOperand))
 	stored, pending := 0, 0
 	flush := func(count int) {
 		switch {
 		case plain:
-			f.emit(vm.OP_SETLIST, table, count, stored/listBatch+1)
+			f.emit(vm.OpSetList, table, count, stored/vm.ListBatch+1)
 		case count == all:
-			f.emit(vm.OP_CALL, table+1, 0, 1)
+			f.emit(vm.OpCall, table+1, 0, 1)
 		default:
-			f.emit(vm.OP_CALL, table+1, f.free-table-1, 1)
+			f.emit(vm.OpCall, table+1, f.free-table-1, 1)
 		}
 		stored, pending, f.free = stored+pending, 0, table+1
 	}
@@ -31,9 +29,9 @@ func (f *function) table(e *ast.TableExpr) value {
 			continue
 		}
 		if pending == 0 && !plain {
-			f.pushValue(value{constant: f.runtime.List})
+			f.pushValue(constant(f.runtime.List.Value()))
 			f.pushValue(value{register: table})
-			f.pushValue(value{constant: vm.LNumber(stored)})
+			f.pushValue(constant(vm.Number(stored)))
 		}
 		if i == len(e.Fields)-1 && isMultiple(field.Value) {
 			f.pushResults(field.Value, all)
@@ -41,7 +39,8 @@ func (f *function) table(e *ast.TableExpr) value {
 			break
 		}
 		f.push(field.Value)
-		if pending++; pending == listBatch {
+		pending++
+		if pending == vm.ListBatch {
 			flush(pending)
 		}
 	}
@@ -80,5 +79,5 @@ func countItems(e *ast.TableExpr) (items int, plain bool) {
 	}
 	last := e.Fields[len(e.Fields)-1]
 	open := last.Key == nil && isMultiple(last.Value)
-	return items, !open && !numericKeys && items <= maxOperand*listBatch && (!mayBeNil || items < fewestForHole)
+	return items, !open && !numericKeys && items <= vm.MaxOperand*vm.ListBatch && (!mayBeNil || items < fewestForHole)
 }

@@ -1,0 +1,142 @@
+package vm
+
+import "slices"
+
+// MaxIndex is the largest list index. A table has a slot for each index up to the largest that is set, and stores larger keys as fields.
+const MaxIndex = 1 << 20
+
+// Table is a Lua table. Its methods ignore metamethods. The zero value is an empty table.
+type Table struct {
+	list      []Value // its last element is not nil
+	fields    fields
+	Metatable *Table
+}
+
+// NewTable returns an empty table with room for some list elements and fields.
+func NewTable(elements, fields int) *Table {
+	t := new(Table)
+	if elements > 0 {
+		t.list = make([]Value, 0, elements)
+	}
+	if fields > 0 {
+		t.fields.entries = make([]field, 0, fields)
+	}
+	return t
+}
+
+// Value returns t as a value.
+func (t *Table) Value() Value { return reference(TypeTable, t) }
+
+// ListIndex returns v if it is an integer from 1 to MaxIndex.
+func ListIndex(v Value) (_ int, ok bool) {
+	if !v.isNumber() {
+		return 0, false
+	}
+	i := int(v.float())
+	return i, uint(i-1) < MaxIndex && Number(i).word == v.word
+}
+
+// Len returns the largest list index that is set.
+func (t *Table) Len() int { return len(t.list) }
+
+// IsList reports whether the table has never had a key other than a list index.
+func (t *Table) IsList() bool { return len(t.fields.entries) == 0 }
+
+// At returns the element at a list index, and nil for any other i.
+func (t *Table) At(i int) Value {
+	if uint(i-1) < uint(len(t.list)) {
+		return t.list[i-1]
+	}
+	return Value{}
+}
+
+// Field returns the value of a string key.
+func (t *Table) Field(name string) Value { return t.fields.get(String(name)) }
+
+// Get returns the value of any key.
+func (t *Table) Get(key Value) Value {
+	if i, ok := ListIndex(key); ok {
+		return t.At(i)
+	}
+	return t.fields.get(key)
+}
+
+// SetField sets the value of a string key.
+func (t *Table) SetField(name string, v Value) { t.fields.set(String(name), v) }
+
+// Set sets the value of a key, which must not be nil or NaN.
+func (t *Table) Set(key, v Value) {
+	if i, ok := ListIndex(key); ok {
+		t.SetAt(i, v)
+	} else {
+		t.fields.set(key, v)
+	}
+}
+
+// SetAt sets the value of an integer key.
+func (t *Table) SetAt(i int, v Value) {
+	switch {
+	case uint(i-1) < uint(len(t.list)):
+		t.list[i-1] = v
+		if v.IsNil() {
+			t.trim()
+		}
+	case uint(i-1) >= MaxIndex:
+		t.fields.set(Number(i), v)
+	case !v.IsNil():
+		t.extend(i)
+		t.list[i-1] = v
+	}
+}
+
+// extend lengthens the list. The elements beyond its length are always nil.
+func (t *Table) extend(length int) {
+	const firstCapacity = 4
+	if length > cap(t.list) {
+		t.list = slices.Grow(t.list, max(length, firstCapacity)-len(t.list))
+	}
+	t.list = t.list[:length]
+}
+
+func (t *Table) trim() {
+	for len(t.list) > 0 && t.list[len(t.list)-1].IsNil() {
+		t.list = t.list[:len(t.list)-1]
+	}
+}
+
+// Insert moves the elements from index i to Len up by one, and puts v at i. v must not be nil, and Len must be less than MaxIndex.
+func (t *Table) Insert(i int, v Value) { t.list = slices.Insert(t.list, i-1, v) }
+
+// Remove moves the elements after index i down by one. i must be less than Len.
+func (t *Table) Remove(i int) { t.list = slices.Delete(t.list, i-1, i) }
+
+// Next returns the entry after a key, or the first one if the key is nil. At the end, the key that it returns is nil. A key that the table
+// has never had stands for its first field.
+func (t *Table) Next(key Value) (next, v Value) {
+	index, isIndex := ListIndex(key)
+	if key.IsNil() {
+		index = 0
+	} else if !isIndex {
+		return t.fields.from(max(t.fields.find(key), 0) + 1)
+	}
+	for ; index < len(t.list); index++ {
+		if !t.list[index].IsNil() {
+			return Number(index + 1), t.list[index]
+		}
+	}
+	return t.fields.from(0)
+}
+
+// All yields the entries in the order of Next. The table must not change meanwhile.
+func (t *Table) All(yield func(key, v Value) bool) {
+	for i, v := range t.list {
+		if !v.IsNil() && !yield(Number(i+1), v) {
+			return
+		}
+	}
+	for _, f := range t.fields.entries {
+		if !f.value.IsNil() && !yield(f.key, f.value) {
+			return
+		}
+	}
+}
