@@ -143,8 +143,9 @@ const (
 	// limit. The scripts and JSON commands of a transaction share a command.WorkLimit. That and a script's steps include the work of set
 	// operations and other costly commands.
 	BoundedWork = 8
-	// FreeLargeKeys lets a script traverse a table with large numeric keys, such as timestamps. Before, a key k costs k/16 steps.
-	FreeLargeKeys = 8
+	// SparseTables charges a script for the entries that its tables have or had, whatever their keys. Before, a numeric key k costs as
+	// much as k entries, and deleted entries nothing.
+	SparseTables = 8
 	// NumberedReports changes nothing in the log. A primary that writes it reads only the numbered reports of its standby.
 	NumberedReports = 8
 )

@@ -5,26 +5,28 @@ import "github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 // Approximate sizes of values, in bytes. They determine when a script hits its memory limit, so all replicas must use
 // the same values.
 const (
-	tableBytes  = 112
-	slotBytes   = 16  // per array element
-	fieldBytes  = 100 // per hash entry
-	stringBytes = 32  // per string, plus its length
-	otherBytes  = 100
+	tableBytes   = 112
+	slotBytes    = 16  // per array element
+	fieldBytes   = 100 // per hash entry
+	deletedBytes = 48  // per deleted hash entry
+	stringBytes  = 32  // per string, plus its length
+	otherBytes   = 100
 
 	sharedStringLen = 64 // longer strings are counted once, however often they are referenced
 )
 
 // heapWalker measures the memory that is reachable from a script.
 type heapWalker struct {
-	bytes       int64
-	steps       int64 // cost of the walk itself: one step per value
-	seen        map[any]struct{}
-	seenStrings map[string]struct{}
-	queue       []vm.Value
+	sparseTables bool // see Env
+	bytes        int64
+	steps        int64 // cost of the walk itself: one step per value
+	seen         map[any]struct{}
+	seenStrings  map[string]struct{}
+	queue        []vm.Value
 }
 
 func (m *Machine) measureMemory() (bytes, steps int64) {
-	c := heapWalker{seen: map[any]struct{}{}, seenStrings: map[string]struct{}{}}
+	c := heapWalker{sparseTables: m.env.SparseTables, seen: map[any]struct{}{}, seenStrings: map[string]struct{}{}}
 	for _, L := range m.stacks[:m.level] {
 		c.registers(L)
 	}
@@ -91,15 +93,7 @@ func (w *heapWalker) scan(v vm.Value) {
 	switch v.Type() {
 	case vm.TypeTable:
 		t, _ := v.Table()
-		w.bytes += tableBytes + int64(t.Len())*slotBytes
-		w.addTable(t.Metatable)
-		for key, value := range t.All {
-			if _, ok := vm.ListIndex(key); !ok {
-				w.bytes += fieldBytes
-				w.add(key)
-			}
-			w.add(value)
-		}
+		w.scanTable(t)
 	case vm.TypeFunction:
 		f, _ := v.Function()
 		w.bytes += otherBytes
@@ -119,5 +113,26 @@ func (w *heapWalker) scan(v vm.Value) {
 		}
 	default:
 		w.bytes += otherBytes
+	}
+}
+
+func (w *heapWalker) scanTable(t *vm.Table) {
+	w.bytes += tableBytes
+	w.addTable(t.Metatable)
+	for key, value := range t.All {
+		if _, ok := vm.ListIndex(key); !ok {
+			w.bytes += fieldBytes
+			w.add(key)
+		}
+		w.add(value)
+	}
+	if !w.sparseTables {
+		w.bytes += int64(t.Len()) * slotBytes
+		return
+	}
+	w.bytes += int64(t.Slots()) * slotBytes
+	for key := range t.DeletedKeys {
+		w.bytes += deletedBytes
+		w.add(key)
 	}
 }

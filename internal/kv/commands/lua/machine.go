@@ -27,8 +27,9 @@ type Env struct {
 	Bytes int64
 	// CountsUnfinished makes the tables that a decoder is still filling count toward Bytes. In old log entries they do not.
 	CountsUnfinished bool
-	// FreeLargeKeys makes a traversal pay only for the gaps in a table's array part. In old log entries, it pays for any numeric key.
-	FreeLargeKeys bool
+	// SparseTables charges for tables as they are stored. In old log entries, a table counts as if it had a slot for every number up to
+	// its largest key, and its deleted fields are free.
+	SparseTables bool
 	// Budget, if not nil, must grant large amounts of memory before the script uses them.
 	Budget Budget
 	// Call executes a command and appends one reply in the protocol version reply.Proto, which is 2, or 3 after
@@ -144,8 +145,12 @@ func (m *Machine) reset() {
 		return
 	}
 	m.stacks = m.stacks[:min(len(m.stacks), maxIdleStacks)]
-	m.variables.SetField("KEYS", vm.Nil)
-	m.variables.SetField("ARGV", vm.Nil)
+	m.setArguments(vm.Nil, vm.Nil)
+}
+
+func (m *Machine) setArguments(keys, args vm.Value) {
+	m.variables.SetField("KEYS", keys)
+	m.variables.SetField("ARGV", args)
 }
 
 func (m *Machine) build() {
@@ -165,6 +170,9 @@ func (m *Machine) build() {
 	m.hidden = m.legacyOperators(L)
 	m.null = new(vm.Object).Userdata()
 	m.openLibraries()
+	// Deleted fields count, so a new machine must have the same ones as a machine that has run a script.
+	m.setArguments(vm.True, vm.True)
+	m.setArguments(vm.Nil, vm.Nil)
 }
 
 // CheckLimits implements vm.Host.

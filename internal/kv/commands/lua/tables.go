@@ -6,8 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
-// A table's list has a slot for each index up to its largest. All writes to lists therefore go through this file, which charges for
-// memory before it is allocated.
+// All writes to lists go through this file, which keeps their layouts and charges for the gaps that they leave.
 
 // store sets t[key], without metamethods.
 func (m *Machine) store(L *vm.Stack, t *vm.Table, key, value vm.Value) {
@@ -36,7 +35,7 @@ func (m *Machine) storeAt(L *vm.Stack, t *vm.Table, i int, value vm.Value) {
 	if m.dialect != Legacy {
 		m.noteStore(L, t, i, length, value)
 	}
-	if i > length+1 && !value.IsNil() {
+	if i > length+1 && !value.IsNil() && !m.env.SparseTables {
 		m.chargeBytes(L, (i-length)*slotBytes)
 	}
 	t.SetAt(i, value)
@@ -81,19 +80,33 @@ func (m *Machine) set(L *vm.Stack) int {
 // next returns the entry after key, or nil at the end. It visits the array part in index order, then the other keys in
 // insertion order.
 func (m *Machine) next(L *vm.Stack, t *vm.Table, key vm.Value) (vm.Value, vm.Value) {
+	following, value, skipped := t.Next(key)
+	if following.Equals(layoutKey) {
+		var more int
+		following, value, more = t.Next(following)
+		skipped += more
+	}
+	if !m.env.SparseTables {
+		skipped = denseGap(t, key, following)
+	}
+	const skippedPerStep = 16
+	if skipped > skippedPerStep {
+		m.chargeSteps(L, skipped/skippedPerStep)
+	}
+	return following, value
+}
+
+// denseGap returns the distance between two successive keys in a table that has a slot for every number.
+func denseGap(t *vm.Table, key, following vm.Value) int {
+	k, isNumber := following.Number()
+	if !isNumber {
+		return 0
+	}
 	before := 0
 	if index, ok := vm.ListIndex(key); ok {
 		before = min(index, t.Len()) // the list may have shrunk
 	}
-	following, value := t.Next(key)
-	if following.Equals(layoutKey) {
-		following, value = t.Next(following)
-	}
-	k, isNumber := following.Number()
-	if isNumber && int(k) > before+16 && (k <= float64(t.Len()) || !m.env.FreeLargeKeys) {
-		m.chargeSteps(L, (int(k)-before)/16) // charge for skipping a long gap
-	}
-	return following, value
+	return max(int(k), before) - before
 }
 
 // each calls f for every entry of t.

@@ -18,6 +18,8 @@ type fields struct {
 	// slots is a hash table with linear probing that is at most half full. It holds positions in entries, counted from 1. It is nil
 	// while there are at most maxScanned entries.
 	slots []uint32
+	// deleted is a number of entries at the start whose values are nil. With it, emptying a table by its first key takes linear time.
+	deleted int
 }
 
 type field struct{ key, value Value }
@@ -81,6 +83,9 @@ func (f *fields) set(key, v Value) {
 	switch {
 	case i >= 0:
 		f.entries[i].value = v
+		if i < f.deleted && !v.IsNil() {
+			f.deleted = i
+		}
 	case !v.IsNil():
 		f.add(key, v)
 	}
@@ -105,12 +110,18 @@ func (f *fields) add(key, v Value) {
 	}
 }
 
-// from returns the first entry at or after a position whose value is not nil.
-func (f *fields) from(position int) (key, v Value) {
-	for _, e := range f.entries[min(position, len(f.entries)):] {
-		if !e.value.IsNil() {
-			return e.key, e.value
-		}
+// from returns the first entry at or after a position whose value is not nil, and the number of entries that it has looked at before.
+func (f *fields) from(position int) (key, v Value, skipped int) {
+	first := max(position, f.deleted)
+	i := first
+	for i < len(f.entries) && f.entries[i].value.IsNil() {
+		i++
 	}
-	return Value{}, Value{}
+	if first == f.deleted {
+		f.deleted = i
+	}
+	if i >= len(f.entries) {
+		return Value{}, Value{}, i - first
+	}
+	return f.entries[i].key, f.entries[i].value, i - first
 }

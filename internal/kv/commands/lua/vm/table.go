@@ -2,12 +2,12 @@ package vm
 
 import "slices"
 
-// MaxIndex is the largest list index. A table has a slot for each index up to the largest that is set, and stores larger keys as fields.
+// MaxIndex is the largest list index. A table stores larger keys as fields.
 const MaxIndex = 1 << 20
 
 // Table is a Lua table. Its methods ignore metamethods. The zero value is an empty table.
 type Table struct {
-	list      []Value // its last element is not nil
+	list      list
 	fields    fields
 	Metatable *Table
 }
@@ -16,7 +16,7 @@ type Table struct {
 func NewTable(elements, fields int) *Table {
 	t := new(Table)
 	if elements > 0 {
-		t.list = make([]Value, 0, elements)
+		t.list.slots = make([]Value, 0, elements)
 	}
 	if fields > 0 {
 		t.fields.entries = make([]field, 0, fields)
@@ -37,18 +37,13 @@ func ListIndex(v Value) (_ int, ok bool) {
 }
 
 // Len returns the largest list index that is set.
-func (t *Table) Len() int { return len(t.list) }
+func (t *Table) Len() int { return t.list.last() }
 
 // IsList reports whether the table has never had a key other than a list index.
 func (t *Table) IsList() bool { return len(t.fields.entries) == 0 }
 
 // At returns the element at a list index, and nil for any other i.
-func (t *Table) At(i int) Value {
-	if uint(i-1) < uint(len(t.list)) {
-		return t.list[i-1]
-	}
-	return Value{}
-}
+func (t *Table) At(i int) Value { return t.list.get(i) }
 
 // Field returns the value of a string key.
 func (t *Table) Field(name string) Value { return t.fields.get(String(name)) }
@@ -75,62 +70,45 @@ func (t *Table) Set(key, v Value) {
 
 // SetAt sets the value of an integer key.
 func (t *Table) SetAt(i int, v Value) {
-	switch {
-	case uint(i-1) < uint(len(t.list)):
-		t.list[i-1] = v
-		if v.IsNil() {
-			t.trim()
-		}
-	case uint(i-1) >= MaxIndex:
+	if uint(i-1) < MaxIndex {
+		t.list.set(i, v)
+	} else {
 		t.fields.set(Number(i), v)
-	case !v.IsNil():
-		t.extend(i)
-		t.list[i-1] = v
-	}
-}
-
-// extend lengthens the list. The elements beyond its length are always nil.
-func (t *Table) extend(length int) {
-	const firstCapacity = 4
-	if length > cap(t.list) {
-		t.list = slices.Grow(t.list, max(length, firstCapacity)-len(t.list))
-	}
-	t.list = t.list[:length]
-}
-
-func (t *Table) trim() {
-	for len(t.list) > 0 && t.list[len(t.list)-1].IsNil() {
-		t.list = t.list[:len(t.list)-1]
 	}
 }
 
 // Insert moves the elements from index i to Len up by one, and puts v at i. v must not be nil, and Len must be less than MaxIndex.
-func (t *Table) Insert(i int, v Value) { t.list = slices.Insert(t.list, i-1, v) }
+func (t *Table) Insert(i int, v Value) {
+	t.list.makeDense()
+	t.list.slots = slices.Insert(t.list.slots, i-1, v)
+}
 
 // Remove moves the elements after index i down by one. i must be less than Len.
-func (t *Table) Remove(i int) { t.list = slices.Delete(t.list, i-1, i) }
+func (t *Table) Remove(i int) {
+	t.list.makeDense()
+	t.list.slots = slices.Delete(t.list.slots, i-1, i)
+}
 
 // Next returns the entry after a key, or the first one if the key is nil. At the end, the key that it returns is nil. A key that the table
-// has never had stands for its first field.
-func (t *Table) Next(key Value) (next, v Value) {
+// has never had stands for its first field. skipped is the number of empty slots or deleted fields that it had to pass.
+func (t *Table) Next(key Value) (next, v Value, skipped int) {
 	index, isIndex := ListIndex(key)
 	if key.IsNil() {
 		index = 0
 	} else if !isIndex {
 		return t.fields.from(max(t.fields.find(key), 0) + 1)
 	}
-	for ; index < len(t.list); index++ {
-		if !t.list[index].IsNil() {
-			return Number(index + 1), t.list[index]
-		}
+	index, v, skipped = t.list.after(index)
+	if v.IsNil() {
+		return t.fields.from(0)
 	}
-	return t.fields.from(0)
+	return Number(index), v, skipped
 }
 
 // All yields the entries in the order of Next. The table must not change meanwhile.
 func (t *Table) All(yield func(key, v Value) bool) {
-	for i, v := range t.list {
-		if !v.IsNil() && !yield(Number(i+1), v) {
+	for i, v, _ := t.list.after(0); !v.IsNil(); i, v, _ = t.list.after(i) {
+		if !yield(Number(i), v) {
 			return
 		}
 	}
@@ -139,4 +117,21 @@ func (t *Table) All(yield func(key, v Value) bool) {
 			return
 		}
 	}
+}
+
+// DeletedKeys yields the keys of the fields that have been set to nil, which the table still holds.
+func (t *Table) DeletedKeys(yield func(key Value) bool) {
+	for _, f := range t.fields.entries {
+		if f.value.IsNil() && !yield(f.key) {
+			return
+		}
+	}
+}
+
+// Slots returns the memory of the list: its number of slots, counting several for each element that has none. It is at most Len.
+func (t *Table) Slots() int {
+	if t.list.sparse == nil {
+		return len(t.list.slots)
+	}
+	return min(len(t.list.slots)+t.list.sparse.Len()*slotsPerElement, t.Len())
 }

@@ -2,6 +2,7 @@ package vm
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -47,6 +48,7 @@ func TestTableBehavesLikeAnOrderedMap(t *testing.T) {
 		size := 1 + random.IntN(60)
 		for step := range 10 * size {
 			key := randomKey(random, size)
+			table.Next(Nil) // it remembers where the fields begin
 			if random.IntN(3) == 0 {
 				table.Set(key, Nil)
 				delete(model, key.Key())
@@ -72,11 +74,50 @@ func TestTableBehavesLikeAnOrderedMap(t *testing.T) {
 				want = append(want, key)
 			}
 		}
-		for key, v := table.Next(Nil); !key.IsNil(); key, v = table.Next(key) {
+		for key, v, _ := table.Next(Nil); !key.IsNil(); key, v, _ = table.Next(key) {
 			got = append(got, key.Key())
 			require.True(t, v.Equals(Number(model[key.Key()])) && v.Equals(table.Get(key)), "seed %d, key %v", seed, key.Key())
 		}
 		require.Equal(t, want, got, "seed %d", seed)
 		require.Equal(t, length, table.Len(), "seed %d", seed)
 	}
+}
+
+func TestListKeepsItsElementsWhetherSparseOrDense(t *testing.T) {
+	for seed := range uint64(60) {
+		random := rand.New(rand.NewPCG(seed, 2))
+		table, model := new(Table), map[int]int{}
+		for step := range 1000 {
+			i := 1 + random.IntN(1<<random.IntN(1+int(seed)%21))
+			if random.IntN(3) == 0 {
+				table.SetAt(i, Nil)
+				delete(model, i)
+				require.True(t, table.At(i).IsNil())
+			} else {
+				table.SetAt(i, Number(step))
+				model[i] = step
+			}
+		}
+		var indexes []int
+		for key, v := range table.All {
+			i, _ := ListIndex(key)
+			indexes = append(indexes, i)
+			require.True(t, v.Equals(Number(model[i])) && v.Equals(table.At(i)), "seed %d, index %d", seed, i)
+		}
+		require.Equal(t, slices.Sorted(maps.Keys(model)), indexes, "seed %d", seed)
+		require.Equal(t, slices.Max(append(indexes, 0)), table.Len(), "seed %d", seed)
+		require.LessOrEqual(t, table.Slots(), min(table.Len(), 1000*slotsPerElement), "seed %d", seed)
+	}
+}
+
+func TestEmptiedListFreesItsSlots(t *testing.T) {
+	table := new(Table)
+	for i := 1; i <= 100_000; i++ {
+		table.SetAt(i, True)
+	}
+	for i := 2; i <= 100_000; i++ {
+		table.SetAt(i, Nil)
+	}
+	require.True(t, table.At(1).IsTrue())
+	require.Less(t, cap(table.list.slots), 100)
 }

@@ -64,7 +64,7 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	batchFormat := c.Format
 	c.InLegacyScript, c.Format = x.dialect == lua.Legacy, formatOfCall(args)
 	env.CountsUnfinished = c.Allows(formats.BoundedWork)
-	env.FreeLargeKeys = c.Allows(formats.FreeLargeKeys)
+	env.SparseTables = c.Allows(formats.SparseTables)
 	x.run(p, &env, r)
 	c.InLegacyScript, c.Format = false, batchFormat
 }
