@@ -47,7 +47,7 @@ func (c *Collection) roots() []tree.Root {
 func (i Item) HasTrees() bool { return i.Kind != String && !i.IsCold() && i.Value[0]&treesMask != 0 }
 
 func (r record) hasTrees() bool {
-	return !r.isCold() && Item{Kind: r.kind(), Value: r[r.keyStart()+r.keyLen():]}.HasTrees()
+	return !r.isCold() && Item{Kind: r.kind(), Value: r[r.valueStart():]}.HasTrees()
 }
 
 const (
@@ -174,7 +174,7 @@ func (s *Store) Put(key []byte, kind Kind, c *Collection, expireAt int64) {
 	s.recordChange(ChangeSet, kind, key, nil, expireAt)
 	r := s.set(key, s.scratch, kind, expireAt, s.revision, c.stored)
 	if kind != SortedSet {
-		end := r.keyStart() + r.keyLen() + r.valueLen()
+		end := r.valueStart() + r.valueLen()
 		c.Packed = tree.Elements(r[end-len(c.Packed) : end : end])
 	}
 	if cap(s.scratch) > maxScratchBytes {
@@ -223,21 +223,6 @@ func (s *Store) SetExpiry(key []byte, expireAt int64) {
 
 // DeleteEmpty is Delete for a collection that has lost its last element, and whose trees are therefore already freed.
 func (s *Store) DeleteEmpty(key []byte) { s.deleteKey(key, ChangeDelete, true) }
-
-// Rename moves a value to another key. from must exist and differ from to. The caller must hold the write lock.
-func (s *Store) Rename(from, to []byte) {
-	it, _ := s.Get(from)
-	s.revision++
-	s.recordChange(ChangeSet, it.Kind, to, it.Value, it.ExpireAt)
-	_, _, r := s.lookup(from)
-	if r.isCold() { // the change has needed the value, but it stays cold
-		s.set(to, r.storedValue(), r.storedKind(), r.expireAt(), s.revision, false)
-		s.deleteKey(from, ChangeDelete, true)
-		return
-	}
-	s.set(to, it.Value, it.Kind, it.ExpireAt, s.revision, false)
-	s.keepingValue(from, to, it, func() { s.deleteKey(from, ChangeDelete, true) })
-}
 
 // Copy copies the value of from, which must exist, to another key. The caller must hold the write lock.
 func (s *Store) Copy(from, to []byte) {

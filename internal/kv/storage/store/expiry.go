@@ -80,7 +80,7 @@ func (r record) expiringHashes() int {
 	if r == nil {
 		return 0
 	}
-	return expiringHashes(r.storedKind(), r[r.keyStart()+r.keyLen():])
+	return expiringHashes(r.storedKind(), r[r.valueStart():])
 }
 
 // addExpiringHashes changes the counts that include a key.

@@ -71,7 +71,7 @@ func (s *Store) patchLarge(key []byte, length int, patches []Patch, version uint
 		l = to
 	}
 	r = s.arena.resize(l, size)
-	r.setLengthAndVersion(length, version)
+	r.setLengthAndVersion(key, length, version)
 	value := r.item().Value
 	clear(value[min(before, length):])
 	applyPatches(value, patches)

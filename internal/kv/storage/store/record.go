@@ -10,7 +10,7 @@ import "encoding/binary"
 //	+--------+--------+----------------+----------------+-----+-------+
 //
 // Numbers are little endian. E, the top bit of keyLen, is set if expireAt is present; see needsExpiryField. keyLen and version also hold
-// the kind; see kind.go.
+// the kind; see kind.go. A value that is longer than largeRecord comes before the key, so that RENAME need not move it.
 const (
 	recordHeader = 16
 	expireBytes  = 8
@@ -47,11 +47,32 @@ func (r record) keyLen() int {
 
 func (r record) valueLen() int { return int(binary.LittleEndian.Uint32(r[4:])) }
 
-func (r record) keyStart() int {
+func (r record) hasKeyLast() bool { return r.valueLen() > largeRecord }
+
+func (r record) headerLen() int {
 	if r.hasExpiryField() {
 		return recordHeader + expireBytes
 	}
 	return recordHeader
+}
+
+func (r record) keyStart() int {
+	if r.hasKeyLast() {
+		return recordHeader + expireBytes + r.valueLen()
+	}
+	return r.headerLen()
+}
+
+func (r record) valueStart() int {
+	if r.hasKeyLast() {
+		return recordHeader + expireBytes
+	}
+	return r.headerLen() + r.keyLen()
+}
+
+// keepsLayout reports whether the key and the value of r start at the same offsets with a value of another length.
+func (r record) keepsLayout(valueLen int) bool {
+	return valueLen == r.valueLen() || max(valueLen, r.valueLen()) <= largeRecord
 }
 
 func (r record) size() int { return recordSize(r.keyLen(), r.valueLen(), r.hasExpiryField()) }
@@ -75,7 +96,7 @@ func (r record) item() Item { return r.itemIn(nil) }
 
 // itemIn is like item, but decodes a compressed value into buf if it fits, instead of allocating.
 func (r record) itemIn(buf []byte) Item {
-	from := r.keyStart() + r.keyLen()
+	from := r.valueStart()
 	to := from + r.valueLen()
 	it := Item{
 		Kind:     r.storedKind(),
@@ -95,10 +116,11 @@ func (r record) itemIn(buf []byte) Item {
 
 func (r record) version() uint64 { return binary.LittleEndian.Uint64(r[8:]) & versionMask }
 
-// setLengthAndVersion updates the header of a string's record.
-func (r record) setLengthAndVersion(valueLen int, version uint64) {
+// setLengthAndVersion updates the record of a long string.
+func (r record) setLengthAndVersion(key []byte, valueLen int, version uint64) {
 	binary.LittleEndian.PutUint32(r[4:], uint32(valueLen))
 	binary.LittleEndian.PutUint64(r[8:], version)
+	copy(r[r.keyStart():], key)
 }
 
 // put writes a whole record. The value may alias any record, including r. If it is in its place already, it is not copied.
@@ -112,7 +134,6 @@ func (r record) put(key, value []byte, kind Kind, expireAt int64, version uint64
 	binary.LittleEndian.PutUint32(r, keyLen)
 	binary.LittleEndian.PutUint32(r[4:], uint32(len(value)))
 	binary.LittleEndian.PutUint64(r[8:], version|kindBits)
-	n := r.keyStart()
-	n += copy(r[n:], key)
-	copy(r[n:], value)
+	copy(r[r.keyStart():], key)
+	copy(r[r.valueStart():], value)
 }

@@ -17,7 +17,7 @@ func TestRollbackUndoesChangesThatKeepValues(t *testing.T) {
 		_, exists := s.Get(key)
 		switch n := random.IntN(20); {
 		case !exists || n == 0:
-			length := []int{minKeptValue, largeRecord - recordHeader}[random.IntN(2)] - 10 + random.IntN(20)
+			length := []int{minKeptValue, largeRecord - recordHeader, largeRecord}[random.IntN(3)] - 10 + random.IntN(20)
 			s.Set(key, bytes.Repeat([]byte{byte(step)}, length), int64(random.IntN(2)))
 		case n == 1 && step%8 == 0:
 			s.Clear()

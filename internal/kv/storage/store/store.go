@@ -307,7 +307,7 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 		s.Tiering.noteEditedValue(old)
 	}
 	trees := !isStub && Item{Kind: kind, Value: value}.HasTrees()
-	fits := old != nil && old.hasExpiryField() == hasExpiryField && old.size() == size
+	fits := old != nil && old.hasExpiryField() == hasExpiryField && old.size() == size && old.keepsLayout(len(value))
 	if fits && (!trees || old.hasTrees()) && !isStub && !old.isCold() {
 		if l := s.index.segments[n].slots[i].location(); !s.isPinned(l.chunk()) {
 			s.overwrite(l, old, key, value, kind, expireAt, version)

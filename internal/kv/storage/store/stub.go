@@ -24,7 +24,7 @@ func (r record) isCold() bool { return r.storedKind()&coldKind != 0 }
 func (r record) storedKind() Kind { return kindOf(r[3], r[15]) }
 
 func (r record) storedValue() []byte {
-	from := r.keyStart() + r.keyLen()
+	from := r.valueStart()
 	to := from + r.valueLen()
 	return r[from:to:to]
 }
