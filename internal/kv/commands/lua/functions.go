@@ -72,7 +72,8 @@ func (m *Machine) CallFunction(p *Program, name string, env *Env, reply *command
 
 // findFunction returns a function of a library. Unless prepared is nil, the machine keeps it, so it must be reset after the call.
 func (m *Machine) findFunction(L *vm.Stack, p *Program, name string) (callback *vm.Function, prepared *preparedFunction) {
-	prepared = m.prepared.get(p, name)
+	key := functionKey{name, m.env.SparseTables}
+	prepared = m.prepared.get(p, key)
 	if prepared != nil && m.meter.repeat(prepared.usage) {
 		return prepared.callback, prepared
 	}
@@ -89,7 +90,7 @@ func (m *Machine) findFunction(L *vm.Stack, p *Program, name string) (callback *
 	}
 	prepared = m.prepare(callback, used)
 	if prepared != nil {
-		m.prepared.put(p, name, prepared)
+		m.prepared.put(p, key, prepared)
 	}
 	return callback, prepared
 }

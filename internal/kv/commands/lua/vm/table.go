@@ -135,3 +135,25 @@ func (t *Table) Slots() int {
 	}
 	return min(len(t.list.slots)+t.list.sparse.Len()*slotsPerElement, t.Len())
 }
+
+// CopyFrom makes t equal to another table in everything that a script can observe, including steps. It reuses t's memory.
+func (t *Table) CopyFrom(other *Table) {
+	t.Metatable = other.Metatable
+	t.list.slots = overwrite(t.list.slots, other.list.slots)
+	t.list.sparse = nil
+	if other.list.sparse != nil {
+		t.list.sparse = other.list.sparse.Copy()
+	}
+	t.fields.entries = overwrite(t.fields.entries, other.fields.entries)
+	t.fields.slots = overwrite(t.fields.slots, other.fields.slots)
+	t.fields.deleted = other.fields.deleted
+}
+
+// overwrite returns a copy of from, in the memory of to if that has the same length.
+func overwrite[T any](to, from []T) []T {
+	if len(to) != len(from) || len(from) == 0 {
+		return append([]T(nil), from...)
+	}
+	copy(to, from)
+	return to
+}
