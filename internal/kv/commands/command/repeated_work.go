@@ -74,21 +74,27 @@ func (c *Context) copyingWork(spec *Spec, args [][]byte) int64 {
 
 // storingWork returns the steps for the collection that a command has built at its destination.
 func (c *Context) storingWork(spec *Spec, args [][]byte) int64 {
+	elements, size, _ := c.StoredResult(spec, args)
+	return max(elements*stepsPerStoredElement, size/copiedBytesPerStep)
+}
+
+// StoredResult returns the elements and bytes of the collection that a command such as SUNIONSTORE has just stored. ok is false for a
+// command that builds no collection at its destination.
+func (c *Context) StoredResult(spec *Spec, args [][]byte) (elements, size int64, ok bool) {
 	i := slices.IndexFunc(spec.KeySpecs, func(k KeySpec) bool { return k.Flags&KeyOW != 0 })
 	if i < 0 || slices.Contains(copyingCommands, spec.Name) {
-		return 0
+		return 0, 0, false
 	}
 	first, last, _ := spec.KeySpecs[i].Find(args)
 	if first > last {
-		return 0
+		return 0, 0, false
 	}
-	it, _ := c.Store.Get(args[first])
-	if !it.Exists() || it.Kind == store.String {
-		return 0
+	it, exists := c.Store.Get(args[first])
+	if !exists || it.Kind == store.String {
+		return 0, 0, !exists
 	}
 	collection := it.Collection()
-	elements := int64(collection.Trees[0].Count) + int64(collection.Packed.Len())
-	return max(elements*stepsPerStoredElement, c.Store.LogicalSizeOf(args[first], it)/copiedBytesPerStep)
+	return int64(collection.Trees[0].Count) + int64(collection.Packed.Len()), c.Store.LogicalSizeOf(args[first], it), true
 }
 
 // repeatedWork adds up the work of costly commands. freePasses times the largest is free, so that a few commands are accepted in a

@@ -89,6 +89,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 	default:
 		x.nameBuf, errMsg = spec.QualifyKeys(x.c.Databases, x.database, args, x.nameBuf[:0])
 	}
+	grown := x.grown
 	if errMsg == "" {
 		errMsg = x.checkRunnable(spec, args)
 	}
@@ -114,7 +115,11 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 	}
 	from := len(r.Buf)
 	x.c.SearchSteps = 0
+	revision := x.c.Store.Revision()
 	repeated := x.c.MeasureWork(spec, args, func() { x.execute(spec, args, r) })
+	if spec.CopiesData() && x.c.Allows(formats.BoundedWork) {
+		x.grown = grown + x.actualGrowth(spec, args, x.grown-grown, revision)
+	}
 	if x.permissions != nil && x.listsKeys(spec) && spec.Name != "dbsize" {
 		x.permissions.filter(x.database, spec, r, from)
 	}

@@ -91,6 +91,19 @@ func (x *execution) growthOf(spec *command.Spec, args [][]byte) int64 {
 	return growth + int64(batch.CommandSize(args))
 }
 
+// actualGrowth corrects the estimate for a command that has stored a result, and has begun at a revision. An intersection or a search is
+// estimated by its sources, so a loop would otherwise reach the limit without adding much.
+func (x *execution) actualGrowth(spec *command.Spec, args [][]byte, estimate int64, revision uint64) int64 {
+	if x.c.Store.Revision() == revision {
+		return 0
+	}
+	_, size, ok := x.c.StoredResult(spec, args)
+	if !ok {
+		return estimate
+	}
+	return min(estimate, size+int64(batch.CommandSize(args)))
+}
+
 // allowedGrowth returns the number of bytes the script may add before it is stopped. The leader's command.GrowthLimit takes
 // precedence. Without one, the scripts of a log entry share the limit that the client's node chose.
 func (x *execution) allowedGrowth() int64 {

@@ -194,3 +194,27 @@ func TestScriptsOfATransactionShareTheirCopiesAndFailTogether(t *testing.T) {
 	require.Equal(t, "-OOM\r\n", string(r.Buf))
 	require.Equal(t, 60_000, ctx.Store.ValueLen([]byte("0")))
 }
+
+func TestStoredResultsCountByTheirOwnSizeExceptInOldLogEntries(t *testing.T) {
+	const fill = "for i = 1, 5000 do redis.call('GEOADD', 'places', i / 100, 0, i) end"
+	for _, c := range []struct {
+		limit   int64
+		command string
+		fits    bool
+	}{
+		{50_000, "'ZRANGESTORE', i, 'places', 0, 9", true},
+		{500_000, "'ZDIFFSTORE', i, 2, 'places', 'places'", true},
+		{500_000, "'GEOSEARCHSTORE', i, 'places', 'FROMMEMBER', 7, 'BYRADIUS', 3, 'km'", true},
+		{500_000, "'ZRANGESTORE', i, 'places', 0, -1", false},
+		{500_000, "'ZDIFFSTORE', i, 2, 'places', 'none'", false},
+	} {
+		for _, format := range []int{7, 8} {
+			ctx := &command.Context{Store: store.New(1), Partitions: 1, Table: catalog.Commands, Format: format}
+			require.Equal(t, "$-1", evalInFormat(ctx, format, "", fill))
+			ctx.LimitGrowth(command.GrowthLimit{Bytes: c.limit})
+			call := limited(format, "EVAL", "for i = 1, 30 do redis.call("+c.command+") end", "0")
+			require.NoError(t, catalog.Commands.Apply(ctx, call.Args, &call.Out))
+			require.Equal(t, c.fits && format == 8, string(call.Out.Buf) == "$-1\r\n", "%s in format %d: %s", c.command, format, call.Out.Buf)
+		}
+	}
+}

@@ -6,10 +6,24 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-// rangeLength and the functions below return the destination key of a store command and an upper bound on the size of
+// rangeLength and the functions below return the destination key of a store command and an estimate of the size of
 // its result.
 
 func rangeLength(st *store.Store, args [][]byte) (key []byte, length int64) {
+	var q rangeQuery
+	it, _ := st.Get(args[2])
+	if it.Kind != store.SortedSet || !q.parse(args[3:], true, new(command.Reply)) {
+		return args[1], 0
+	}
+	set := keyspace.OpenSortedSet(st, args[2], it)
+	from, to := q.find(&set)
+	if from == to {
+		return args[1], 0
+	}
+	return args[1], (set.Bytes()/int64(set.Len()) + 1) * int64(to-from)
+}
+
+func legacyRangeLength(st *store.Store, args [][]byte) (key []byte, length int64) {
 	return args[1], lengthOf(st, args[2])
 }
 

@@ -27,7 +27,7 @@ var rangeCommands = []*command.Spec{
 		Name: "zrangestore", Arity: -5, Format: format, Group: "sorted-set",
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: command.SourceAndDestination(command.KeyOW|command.KeyUpdate, command.KeyRO|command.KeyAccess),
-		Run:      rangeStore, Length: rangeLength,
+		Run:      rangeStore, Length: rangeLength, LegacyLength: legacyRangeLength,
 		Docs: command.Docs{
 			Syntax: "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]",
 			Since:  "6.2.0", Complexity: "O(M*log(N)) for M members to store",
