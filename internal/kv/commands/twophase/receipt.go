@@ -128,3 +128,14 @@ func (r *Receipt) AddReplies(partition uint32, result Result) {
 		r.parts[at].replies = replies[r.parts[at].first:]
 	}
 }
+
+// AddRepliesOf records the replies in another receipt for the same submission, and reports whether any were missing.
+func (r *Receipt) AddRepliesOf(other *Receipt) (added bool) {
+	for _, p := range other.parts {
+		at := r.indexOf(p.partition)
+		if at >= 0 && r.parts[at].replies == nil && p.replies != nil {
+			r.parts[at].replies, added = p.replies, true
+		}
+	}
+	return added
+}

@@ -96,8 +96,9 @@ func (s *submitted) resolve() {
 	})
 }
 
-// onReceipt handles the outcome of the submission, which is nil if the sequencer does not know it. Only the first one counts, because it
-// leads to the deletion of the stored receipt. The primary would then report an abort.
+// onReceipt handles the outcome of the submission, which is nil if the sequencer does not know it. The first one decides, because it
+// leads to the deletion of the stored receipt. The primary would then report an abort. But if the sequencer's comes second, it has the only
+// copy of the replies, since the sequencer lets the participants delete theirs.
 func (s *submitted) onReceipt(r *twophase.Receipt) {
 	if r == nil {
 		s.resolve()
@@ -106,7 +107,7 @@ func (s *submitted) onReceipt(r *twophase.Receipt) {
 	o := s.outbox
 	s.deliver(func(now int64) bool {
 		if s.receipt != nil {
-			return false
+			return s.receipt.AddRepliesOf(r)
 		}
 		s.receipt, o.spacing = r, min((now-s.sentAt)/submissionsPerCommit, maxSpacing.Nanoseconds())
 		if r.HasCommitted() {
