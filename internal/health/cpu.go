@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -13,8 +14,12 @@ const starvedMillis = 25
 func (o Observation) checkCPU() []Finding {
 	var starved []string
 	for _, n := range o.Nodes {
-		if n.Status != nil && n.Status.CPUWaitMillis >= starvedMillis {
-			starved = append(starved, fmt.Sprintf("%s (%d ms each time)", n.Name, n.Status.CPUWaitMillis))
+		switch s := n.Status; {
+		case s == nil:
+		case s.CPUWaitMillis >= starvedMillis:
+			starved = append(starved, fmt.Sprintf("%s (%d ms each time)", n.Name, s.CPUWaitMillis))
+		case s.CPUCondition != cluster.DiskFine: // it may wait less only because it has stopped leading
+			starved = append(starved, n.Name+" (it has just had less than a tenth of one)")
 		}
 	}
 	if len(starved) == 0 {

@@ -17,3 +17,10 @@ func TestStarvedNodeIsNoted(t *testing.T) {
 	require.Equal(t, "commands wait for a CPU on n3 (47 ms each time)", found[0].Message)
 	require.False(t, found[0].Problem)
 }
+
+func TestNodeThatHasStoppedLeadingForLackOfCPUIsNoted(t *testing.T) {
+	o := Observation{Nodes: []Node{{Name: "n1", Status: &cluster.NodeStatus{CPUWaitMillis: 4, CPUCondition: cluster.DiskRecovering}}}}
+	found := Check(o, Commands{})
+	require.Len(t, found, 1)
+	require.Equal(t, "commands wait for a CPU on n1 (it has just had less than a tenth of one)", found[0].Message)
+}
