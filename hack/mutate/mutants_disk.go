@@ -17,7 +17,7 @@ var diskMutants = []mutant{
 	{
 		name: "resign for equally slow disks", breaks: "leadership stays if all disks are slow",
 		file: "internal/kv/replication/replica/succession.go", in: "func (s *succession) shouldResign(",
-		old: "s.disk(p.ID) <= worst", new: "s.disk(p.ID) <= max(worst, own)",
+		old: "better <= len(s.config.Voters)/2 || !hasSuccessor", new: "better == 0 && false && hasSuccessor",
 		killers: []killer{{simTests, "TestLeadershipStaysIfAllDisksAreSlow"}},
 	},
 	{

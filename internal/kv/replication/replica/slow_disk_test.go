@@ -61,7 +61,8 @@ func TestLeaderResignsOnlyForAMajorityOfBetterDisks(t *testing.T) {
 		"its disk is slow":           {disks{"a": slow}, []uint64{2, 3}, 3},
 		"another is becoming slow":   {disks{"a": stalled, "b": cluster.DiskLagging}, []uint64{2, 3}, 0},
 		"another has not stored all": {disks{"a": stalled}, []uint64{2}, 0},
-		"another was just as slow":   {disks{"a": slow, "c": cluster.DiskRecovering}, []uint64{2, 3}, 0},
+		"another was just as slow":   {disks{"a": slow, "c": cluster.DiskRecovering}, []uint64{2, 3}, 2},
+		"both were just as slow":     {disks{"a": slow, "b": cluster.DiskRecovering, "c": cluster.DiskRecovering}, []uint64{2, 3}, 0},
 		"another was only slow":      {disks{"a": stalled, "c": cluster.DiskRecovering}, []uint64{2, 3}, 2},
 	} {
 		t.Run(name, func(t *testing.T) {

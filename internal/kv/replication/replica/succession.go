@@ -39,16 +39,14 @@ func (s *succession) shouldResign(progress func() []cluster.Progress) bool {
 	if s.target == 0 {
 		s.target, s.targetAt = s.log.LastIndex(), s.ticks
 	}
-	// A leader that is only slow does not count on disks that were just as slow a moment ago.
-	worst := cluster.DiskFine
-	if own == cluster.DiskStalled {
-		worst = cluster.DiskRecovering
-	}
 	var better, behind int
+	// A leader that is only slow does not make way for a disk that was just as slow a moment ago.
+	hasSuccessor := own == cluster.DiskStalled
 	for _, p := range progress() {
-		isBetter := p.Active && contains(s.config.Voters, p.ID) && s.disk(p.ID) <= worst
+		isBetter := p.Active && contains(s.config.Voters, p.ID) && s.disk(p.ID) <= cluster.DiskRecovering
 		if isBetter && p.Match >= s.target {
 			better++
+			hasSuccessor = hasSuccessor || s.disk(p.ID) == cluster.DiskFine
 		} else if isBetter {
 			behind++
 		}
@@ -57,7 +55,7 @@ func (s *succession) shouldResign(progress func() []cluster.Progress) bool {
 	if own == cluster.DiskStalled && better > 0 && s.ticks-s.targetAt >= uint64(s.timing.ElectionTicks)/2 {
 		better += behind
 	}
-	if better <= len(s.config.Voters)/2 {
+	if better <= len(s.config.Voters)/2 || !hasSuccessor {
 		return false
 	}
 	s.retryAt = s.ticks + 2*uint64(s.timing.ElectionTicks)
