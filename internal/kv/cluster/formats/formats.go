@@ -139,13 +139,12 @@ const (
 	BorrowedTimes = 8
 	// BoundedWork gives a JSON command one limit for all its work, and limits the memory of its filters. Before, each path and document has
 	// a limit of its own. It also limits the work of glob patterns, and applies command.Cost to the commands of scripts.
-	// It counts the tables that a script is still decoding toward its memory, and its messages and rollback copies toward the growth
-	// limit. The scripts and JSON commands of a transaction share a command.WorkLimit. That and a script's steps include the work of set
-	// operations and other costly commands.
+	// It counts a script's messages and rollback copies toward the growth limit, and a stored result by its own size. The scripts and JSON
+	// commands of a transaction share a command.WorkLimit. That and a script's steps include the work of set operations and other costly
+	// commands.
 	BoundedWork = 8
-	// SparseTables charges a script for the entries that its tables have or had, whatever their keys. Before, a numeric key k costs as
-	// much as k entries, and deleted entries nothing.
-	SparseTables = 8
+	// ScriptCosts makes a script's limits follow its actual work and memory; see lua.Env.CountsAll.
+	ScriptCosts = 8
 	// NumberedReports changes nothing in the log. A primary that writes it reads only the numbered reports of its standby.
 	NumberedReports = 8
 )

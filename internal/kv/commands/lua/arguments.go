@@ -4,7 +4,14 @@ import "github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 
 // These helpers convert function arguments as luaL_check* and luaL_opt* do, raising an error for an invalid one.
 
+// argString charges for reading or copying the string once.
 func argString(L *vm.Stack, n int) string {
+	L.Meter.ChargeString(L.Get(n))
+	return argSubject(L, n)
+}
+
+// argSubject is argString for a caller that charges for the parts that it uses.
+func argSubject(L *vm.Stack, n int) string {
 	s, ok := asString(L.Get(n))
 	if !ok {
 		typeError(L, n, "string")
@@ -13,7 +20,7 @@ func argString(L *vm.Stack, n int) string {
 }
 
 func argNumber(L *vm.Stack, n int) float64 {
-	f, ok := asNumber(L.Get(n))
+	f, ok := asNumber(L, L.Get(n))
 	if !ok {
 		typeError(L, n, "number")
 	}

@@ -74,6 +74,7 @@ func raise(L *vm.Stack) int {
 	v := L.Get(1)
 	if text, ok := asString(v); ok {
 		if level := optionalInt(L, 2, 1); level > 0 {
+			L.Meter.ChargeString(v)
 			v = vm.String(position(L, visibleLevel(L, level)) + text)
 		}
 	}
@@ -87,11 +88,13 @@ func typeOf(L *vm.Stack) int {
 }
 
 func rawEqual(L *vm.Stack) int {
+	L.Meter.ChargeEquals(L.Get(1), L.Get(2))
 	L.Push(vm.Bool(argAny(L, 1).Equals(argAny(L, 2))))
 	return 1
 }
 
 func (m *Machine) rawGet(L *vm.Stack) int {
+	L.Meter.ChargeString(L.Get(2))
 	L.Push(m.unwrapFrozen(argTable(L, 1)).Get(argAny(L, 2)))
 	return 1
 }
@@ -173,7 +176,7 @@ func selectValues(L *vm.Stack) int {
 func toNumber(L *vm.Stack) int {
 	base := optionalInt(L, 2, 10)
 	if base == 10 {
-		if f, ok := asNumber(argAny(L, 1)); ok {
+		if f, ok := asNumber(L, argAny(L, 1)); ok {
 			L.Push(vm.Number(f))
 			return 1
 		}
@@ -181,6 +184,7 @@ func toNumber(L *vm.Stack) int {
 		return 1
 	}
 	text := argString(L, 1)
+	L.Meter.Charge(len(text) / parsedPerStep)
 	if base < 2 || base > 36 {
 		argumentError(L, 2, "base out of range")
 	}
@@ -254,18 +258,24 @@ func (m *Machine) displayString(v vm.Value) string {
 	return fmt.Sprintf("%s: 0x%012x", v.Type(), m.fakeAddress(v))
 }
 
+// address is what tostring has printed for a value, which the machine therefore holds.
+type address struct {
+	of     vm.Value
+	number int
+}
+
 // fakeAddress returns the address that tostring prints for v. Addresses are assigned in order of first use, so they are
 // deterministic.
 func (m *Machine) fakeAddress(v vm.Value) int {
-	id, ok := m.addresses[v.Key()]
+	a, ok := m.addresses[v.Key()]
 	if !ok {
 		if m.addresses == nil {
-			m.addresses = map[any]int{}
+			m.addresses = map[any]address{}
 		}
-		id = 0x7f0000000000 + 64*len(m.addresses)
-		m.addresses[v.Key()] = id
+		a = address{v, 0x7f0000000000 + 64*len(m.addresses)}
+		m.addresses[v.Key()] = a
 	}
-	return id
+	return a.number
 }
 
 func (m *Machine) unpack(L *vm.Stack) int {
@@ -279,6 +289,7 @@ func (m *Machine) unpack(L *vm.Stack) int {
 	if n > maxUnpack {
 		fail(L, "too many results to unpack")
 	}
+	L.Meter.Charge(n * t.SearchSteps())
 	m.chargeSteps(L, n/8)
 	for i := from; i <= to; i++ {
 		L.Push(t.Get(vm.Number(i)))

@@ -152,9 +152,10 @@ func (m *Machine) resume(L *vm.Stack, co *coroutine, args []vm.Value) (results [
 	if !yielded {
 		s.retire(co)
 	}
-	if co.err != nil {
+	if err := co.err; err != nil {
+		co.err = nil // it would not count toward the memory limit
 		m.chargeSteps(L, errorSteps)
-		return []vm.Value{co.err.value}, false
+		return []vm.Value{err.value}, false
 	}
 	return results, true
 }

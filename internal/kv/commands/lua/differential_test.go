@@ -84,7 +84,7 @@ func TestRandomProgramsExposeTheLegacyCompiler(t *testing.T) {
 	require.Positive(t, differing)
 }
 
-func TestLengthOfSparseTablesMatchesRedis(t *testing.T) {
+func TestLengthOfCountsAllMatchesRedis(t *testing.T) {
 	redis, m := startRedis(t), lua.New()
 	random := rand.New(rand.NewPCG(*firstSeed, 2))
 	for range *programCount / 5 {

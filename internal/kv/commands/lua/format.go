@@ -17,7 +17,7 @@ type formatSpec struct {
 func (m *Machine) stringFormat(L *vm.Stack) int {
 	format := argString(L, 1)
 	var out []byte
-	argument := 1
+	argument, buffers := 1, m.meter.buffers
 	for {
 		i := strings.IndexByte(format, '%')
 		if i < 0 {
@@ -38,10 +38,15 @@ func (m *Machine) stringFormat(L *vm.Stack) int {
 		if l, format = parseFormatSpec(L, format); format == "" {
 			fail(L, "invalid option '%%' to 'format'")
 		}
+		if format[0] == 'q' {
+			text, _ := L.Get(argument).Text()
+			m.expectOutput(L, 2*len(text)+2*strings.Count(text, "\x00"))
+		}
 		out = l.append(L, out, format[0], argument)
 		format = format[1:]
-		m.chargeBytes(L, len(out)-before)
+		m.chargeOutput(L, len(out)-before)
 	}
+	m.meter.buffers = buffers
 	m.pushBytes(L, append(out, format...))
 	return 1
 }

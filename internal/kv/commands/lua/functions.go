@@ -72,7 +72,7 @@ func (m *Machine) CallFunction(p *Program, name string, env *Env, reply *command
 
 // findFunction returns a function of a library. Unless prepared is nil, the machine keeps it, so it must be reset after the call.
 func (m *Machine) findFunction(L *vm.Stack, p *Program, name string) (callback *vm.Function, prepared *preparedFunction) {
-	key := functionKey{name, m.env.SparseTables}
+	key := functionKey{name, m.env.CountsAll}
 	prepared = m.prepared.get(p, key)
 	if prepared != nil && m.meter.repeat(prepared.usage) {
 		return prepared.callback, prepared

@@ -11,25 +11,35 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
-var goldenFiles = map[Dialect]string{Legacy: "testdata/golden.txt", Standard: "testdata/golden-standard.txt"}
+// goldenRules has the rules under which each file was recorded.
+var goldenRules = map[string]rules{
+	"testdata/golden.txt":          {Legacy, false},
+	"testdata/golden-standard.txt": {Standard, false},
+	"testdata/golden-counted.txt":  {Standard, true},
+}
+
+type rules struct {
+	dialect   Dialect
+	countsAll bool
+}
 
 // Replicas of different versions run the same scripts, so results and step counts must never change. Changing them
 // requires a new log format (formats.Latest), and the old behavior must remain for older entries. Add new scripts at
 // the end; WRITE_GOLDEN=1 records their results.
 func TestGoldenResultsAndSteps(t *testing.T) {
-	for d, file := range goldenFiles {
-		t.Run(file, func(t *testing.T) { compareWithGolden(t, d, file) })
+	for file, r := range goldenRules {
+		t.Run(file, func(t *testing.T) { compareWithGolden(t, r, file) })
 	}
 }
 
-func compareWithGolden(t *testing.T, d Dialect, goldenFile string) {
+func compareWithGolden(t *testing.T, r rules, goldenFile string) {
 	text, err := os.ReadFile(goldenFile)
 	require.NoError(t, err)
 	m := New()
 	var now strings.Builder
 	for block := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n\n") {
 		source, _, _ := strings.Cut(block, "\n=> ")
-		fmt.Fprintf(&now, "%s\n=> %s\n\n", source, goldenRun(t, m, d, source))
+		fmt.Fprintf(&now, "%s\n=> %s\n\n", source, goldenRun(t, m, r, source))
 	}
 	if os.Getenv("WRITE_GOLDEN") != "" {
 		require.NoError(t, os.WriteFile(goldenFile, []byte(now.String()), 0o644))
@@ -37,11 +47,11 @@ func compareWithGolden(t *testing.T, d Dialect, goldenFile string) {
 	require.Equal(t, strings.TrimSpace(string(text)), strings.TrimSpace(now.String()))
 }
 
-func goldenRun(t *testing.T, m *Machine, d Dialect, source string) string {
-	p, err := d.Compile([]byte(source))
+func goldenRun(t *testing.T, m *Machine, r rules, source string) string {
+	p, err := r.dialect.Compile([]byte(source))
 	require.NoError(t, err, source)
 	var reply command.Reply
-	_ = m.Run(p, &Env{Name: "NAME", Seed: 42, Steps: 500_000, Call: func(args [][]byte, reply *command.Reply) int64 {
+	_ = m.Run(p, &Env{Name: "NAME", Seed: 42, Steps: 500_000, CountsAll: r.countsAll, Call: func(args [][]byte, reply *command.Reply) int64 {
 		reply.Bulk(args[len(args)-1])
 		return 0
 	}}, &reply)
@@ -51,13 +61,14 @@ func goldenRun(t *testing.T, m *Machine, d Dialect, source string) string {
 // A reused machine must produce the same results and step counts as a new one.
 func TestResultsAreIndependentOfScriptOrder(t *testing.T) {
 	used := New()
-	for _, d := range []Dialect{Legacy, Standard, Legacy} {
-		text, err := os.ReadFile(goldenFiles[d])
+	for _, name := range []string{"golden", "golden-standard", "golden-counted", "golden"} {
+		file := "testdata/" + name + ".txt"
+		text, err := os.ReadFile(file)
 		require.NoError(t, err)
 		blocks := strings.Split(strings.TrimSpace(string(text)), "\n\n")
 		for i := len(blocks) - 1; i >= 0; i-- {
 			source, result, _ := strings.Cut(blocks[i], "\n=> ")
-			require.Equal(t, result, goldenRun(t, used, d, source), source)
+			require.Equal(t, result, goldenRun(t, used, goldenRules[file], source), source)
 		}
 	}
 }

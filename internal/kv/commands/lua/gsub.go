@@ -7,12 +7,15 @@ import (
 )
 
 func (m *Machine) stringGsub(L *vm.Stack) int {
-	s, p, replacement := argString(L, 1), argString(L, 2), L.Get(3)
+	s, p := argSubject(L, 1), argString(L, 2)
+	replacement := L.Get(3)
 	limit := optionalInt(L, 4, len(s)+1)
 	template, isText := asString(replacement)
 	if !isText && replacement.Type() != vm.TypeFunction && replacement.Type() != vm.TypeTable {
 		argumentError(L, 3, "string/function/table expected")
 	}
+	L.Meter.ChargeString(replacement)
+	captures := strings.Count(template, "%") // at most
 	t := newMatcher(m, L, s, p)
 	first, anchored := 0, t.at(0) == '^'
 	if anchored {
@@ -26,6 +29,8 @@ func (m *Machine) stringGsub(L *vm.Stack) int {
 			count++
 			before := len(out)
 			if isText {
+				t.charge(captures)
+				m.expectOutput(L, captures*(end-start))
 				out = t.expand(out, template, start, end)
 			} else {
 				out = t.appendReplacement(out, replacement, start, end)

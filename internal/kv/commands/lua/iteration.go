@@ -91,7 +91,7 @@ func (m *Machine) loadText(L *vm.Stack, text, name string) int {
 // chunkName returns the name of a loaded chunk in error messages: its explicit name, or else its first line.
 func chunkName(name string) string {
 	if strings.HasPrefix(name, "=") || strings.HasPrefix(name, "@") {
-		return name[1:min(len(name), 60)]
+		return strings.Clone(name[1:min(len(name), 60)])
 	}
 	const shown = 60 - len(`[string "..."]`) - 1
 	line, _, more := strings.Cut(name, "\n")
@@ -135,7 +135,7 @@ func optionalLevel(L *vm.Stack) int {
 
 func setEnvironment(L *vm.Stack) int {
 	t := argTable(L, 2)
-	if level, ok := asNumber(L.Get(1)); ok && level == 0 {
+	if level, ok := asNumber(L, L.Get(1)); ok && level == 0 {
 		L.Env = t // until the end of the run
 		return 0
 	}

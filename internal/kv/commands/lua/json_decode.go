@@ -34,7 +34,7 @@ func (m *Machine) jsonDecode(L *vm.Stack) int {
 	if L.Top() != 1 {
 		argumentError(L, 1, "expected 1 argument")
 	}
-	s := argString(L, 1)
+	s := argSubject(L, 1)
 	if len(s) >= 2 && (s[0] == 0 || s[1] == 0) {
 		fail(L, "JSON parser does not support UTF-16 or UTF-32")
 	}

@@ -30,12 +30,17 @@ func (w *jsonWriter) encodeError(v vm.Value, reason string) {
 	fail(w.L, "Cannot serialise %s: %s", v.Type(), reason)
 }
 
-func (w *jsonWriter) value(v vm.Value, depth int) {
-	w.m.chargeSteps(w.L, 1)
-	if len(w.out)-w.counted > 1<<16 { // charge for the output in batches
+// chargeOutput charges for the output in batches.
+func (w *jsonWriter) chargeOutput() {
+	if len(w.out)-w.counted > 1<<16 {
 		w.m.chargeBuffer(w.L, len(w.out)-w.counted)
 		w.counted = len(w.out)
 	}
+}
+
+func (w *jsonWriter) value(v vm.Value, depth int) {
+	w.m.chargeSteps(w.L, 1)
+	w.chargeOutput()
 	switch v.Type() {
 	case vm.TypeString:
 		text, _ := v.Text()
@@ -101,6 +106,7 @@ func (w *jsonWriter) table(t *vm.Table, depth int) {
 func (w *jsonWriter) listLength(t *vm.Table) int {
 	largest, count := 0.0, 0
 	for key, _ := w.m.next(w.L, t, vm.Nil); !key.IsNil(); key, _ = w.m.next(w.L, t, key) {
+		w.L.Meter.Charge(1)
 		k, ok := key.Number()
 		if !ok || k < 1 || math.Floor(k) != k {
 			return 0
@@ -165,6 +171,9 @@ func (w *jsonWriter) text(s string) {
 			if c >= ' ' && c != 127 {
 				continue
 			}
+		}
+		if w.m.env.CountsAll { // escapes make the text up to six times as long
+			w.chargeOutput()
 		}
 		w.out = append(w.out, s[from:i]...)
 		if from = i + 1; short != 0 {

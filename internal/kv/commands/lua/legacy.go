@@ -58,7 +58,7 @@ func (m *Machine) extend(L *vm.Stack) int {
 
 // bound converts a bound of a numeric for loop to a number.
 func bound(L *vm.Stack) int {
-	f, ok := asNumber(L.Get(1))
+	f, ok := asNumber(L, L.Get(1))
 	if !ok {
 		fail(L, "'for' %s must be a number", argString(L, 2))
 	}

@@ -47,6 +47,9 @@ func (m *Machine) addLayout(L *vm.Stack, t *vm.Table) *tableLayout {
 			l.otherKeys++
 		}
 	}
+	for range t.DeletedKeys {
+		L.Meter.Charge(1)
+	}
 	m.chargeSteps(L, tableSteps+(listed+l.otherKeys)/8)
 	l.rehash()
 	holder := &vm.Object{Data: l}
@@ -126,6 +129,7 @@ func (m *Machine) length(t *vm.Table) int {
 	if l == nil {
 		return t.Len()
 	}
+	m.meter.Charge(t.SearchSteps() * 2 * len(l.keys))
 	// Binary search for an index followed by nil, between one that has a value (or 0) and one that does not.
 	present, absent := 0, l.array
 	if l.array == 0 || !t.At(l.array).IsNil() {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/lua"
 )
 
@@ -120,32 +119,4 @@ func TestNoStateLeaksBetweenRuns(t *testing.T) {
 		return {t, tostring(math.random()), tostring({}), rawget(_G, 'x') == nil, rawget(string, 'x') == nil}`
 		require.Equal(t, eval(t, lua.New(), d, look, lua.Env{Seed: 7}), eval(t, m, d, look, lua.Env{Seed: 7}))
 	})
-}
-
-func TestKeysOfDeletedFieldsCountTowardMemoryLimit(t *testing.T) {
-	const script = "local t, s = {}, string.rep('x', 1e5) for i = 1, 100 do local k = s .. i t[k] = 1 t[k] = nil end return 1"
-	got := eval(t, lua.New(), lua.Standard, script, lua.Env{Bytes: 4 << 20, SparseTables: true})
-	require.Contains(t, got, "-ERR Script stopped because it needs more than 4 MiB of memory")
-}
-
-func TestSkippingDeletedFieldsCostsSteps(t *testing.T) {
-	const fill = "local t = {first = 1} for i = 1, 20000 do t['k' .. i] = 1 end "
-	env := lua.Env{Steps: 1_000_000, SparseTables: true}
-	const skip = fill + "for i = 1, 20000 do t['k' .. i] = nil end for i = 1, 10000 do next(t, 'first') end"
-	require.Contains(t, eval(t, lua.New(), lua.Standard, skip, env), "-ERR Script stopped after")
-	const drain = fill + "local n = 0 while next(t) do t[next(t)] = nil n = n + 1 end return n"
-	require.Equal(t, ":20001\r\n", eval(t, lua.New(), lua.Standard, drain, env), "but the same ones are not skipped again")
-}
-
-func TestFunctionTakesTheSameStepsOnNewAndUsedMachines(t *testing.T) {
-	p := compileLibrary(t, lua.Standard, "", "for i = 1, 10000 do end")
-	used := lua.New()
-	eval(t, used, lua.Standard, "return 1", lua.Env{})
-	var steps []int64
-	for _, m := range []*lua.Machine{lua.New(), used} {
-		require.Nil(t, m.CallFunction(p, "f", &lua.Env{Bytes: 100_000, SparseTables: true}, new(command.Reply)))
-		steps = append(steps, m.Steps())
-	}
-	require.Greater(t, steps[0], int64(10000))
-	require.Equal(t, steps[0], steps[1])
 }

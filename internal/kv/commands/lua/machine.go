@@ -25,11 +25,9 @@ type Env struct {
 	// Steps and Bytes limit the run; 0 means DefaultSteps and DefaultBytes.
 	Steps int64
 	Bytes int64
-	// CountsUnfinished makes the tables that a decoder is still filling count toward Bytes. In old log entries they do not.
-	CountsUnfinished bool
-	// SparseTables charges for tables as they are stored. In old log entries, a table counts as if it had a slot for every number up to
-	// its largest key, and its deleted fields are free.
-	SparseTables bool
+	// CountsAll makes the limits count the work and memory that old log entries get for free, such as comparing long strings. Those also
+	// pay for a table as if it had a slot for every number up to its largest key.
+	CountsAll bool
 	// Budget, if not nil, must grant large amounts of memory before the script uses them.
 	Budget Budget
 	// Call executes a command and appends one reply in the protocol version reply.Proto, which is 2, or 3 after
@@ -55,6 +53,8 @@ type Machine struct {
 	meter   meter
 	// unfinished holds the tables that a decoder is filling, which the script cannot reach yet.
 	unfinished []*vm.Table
+	lastSeen   int          // objects in the run's latest measurement, which is a hint for the next
+	sorting    [][]vm.Value // the lists that table.sort has copied
 
 	globals        *vm.Table // _G as scripts see it: a frozen view
 	variables      *vm.Table // contents of globals
@@ -70,7 +70,7 @@ type Machine struct {
 	random       uint64
 	json         jsonSettings
 	respVersion  uint8 // protocol version of replies to redis.call
-	addresses    map[any]int
+	addresses    map[any]address
 	registered   []registration
 	registeredAt map[string]int // indexes in registered, by lower-case name
 	registering  bool           // redis.register_function is allowed
@@ -128,6 +128,7 @@ func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.Stack)) *fa
 	m.json = defaultJSON
 	m.respVersion = 2
 	m.meter.start(steps, bytes, env.Budget)
+	m.meter.CountsAll = env.CountsAll
 	m.stacks[0].Env = m.globals
 	err := m.protect(m.entry.Value(), nil, nil)
 	m.reset()
@@ -138,7 +139,7 @@ func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.Stack)) *fa
 func (m *Machine) reset() {
 	m.env, m.body, m.registered, m.registering = nil, nil, nil, false
 	m.addresses, m.meter.budget = nil, nil
-	m.registeredAt = nil
+	m.registeredAt, m.lastSeen = nil, 0
 	m.coroutines.reset()
 	if len(m.stacks) == 0 || m.meter.stopped != nil {
 		m.stacks = nil
@@ -233,6 +234,24 @@ func (m *Machine) chargeBuffer(L *vm.Stack, bytes int) {
 		heapguard.Before(int(m.meter.buffers) + bytes)
 	}
 	m.meter.buffers += int64(bytes)
+}
+
+// chargeOutput is chargeBuffer for a buffer that old log entries do not count as long as it is under construction. The caller restores
+// meter.buffers.
+func (m *Machine) chargeOutput(L *vm.Stack, bytes int) {
+	if m.env.CountsAll {
+		m.chargeBuffer(L, bytes)
+	} else {
+		m.chargeBytes(L, bytes)
+	}
+}
+
+// expectOutput stops the script before a buffer grows by more than fits. The caller still charges for the actual growth.
+func (m *Machine) expectOutput(L *vm.Stack, bytes int) {
+	const alwaysFits = 64 << 10
+	if m.env.CountsAll && bytes > alwaysFits {
+		m.chargeBytes(L, bytes)
+	}
 }
 
 // beginTable makes a table count toward the memory limit while it is filled, until a deferred call of endTable.

@@ -17,7 +17,7 @@ const maxReserved = 16
 // unpackValues decodes values from argument 1. If a limit or offset is given, the first result is the offset of the
 // next value, or -1 at the end of the input.
 func (m *Machine) unpackValues(L *vm.Stack, limit, offset int64) int {
-	s := argString(L, 1)
+	s := argSubject(L, 1)
 	all := limit == 0 && offset == 0
 	switch {
 	case offset < 0 || limit < 0:

@@ -113,15 +113,22 @@ func parseNumber(s string) (float64, bool) {
 }
 
 // asNumber converts a number or a numeric string to a float64.
-func asNumber(v vm.Value) (float64, bool) {
+func asNumber(L *vm.Stack, v vm.Value) (float64, bool) {
 	if f, ok := v.Number(); ok {
 		return f, true
 	}
-	if text, ok := v.Text(); ok {
-		return parseNumber(text)
+	text, ok := v.Text()
+	if !ok {
+		return 0, false
 	}
-	return 0, false
+	if len(text) > 0 && (isDigit(text[0]) || isSpace(text[0]) || strings.IndexByte("+-.", text[0]) >= 0) {
+		L.Meter.Charge(len(text) / parsedPerStep)
+	}
+	return parseNumber(text)
 }
+
+// parsedPerStep is the number of digits that take as long to parse as a step.
+const parsedPerStep = 8
 
 // asString converts a string or a number to a string.
 func asString(v vm.Value) (string, bool) {

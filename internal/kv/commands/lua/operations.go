@@ -70,7 +70,7 @@ func compute(event string, f func(a, b float64) float64) vm.GoFunction {
 		}
 		var numbers [2]float64
 		for i, v := range []vm.Value{a, b} {
-			n, ok := asNumber(v)
+			n, ok := asNumber(L, v)
 			if !ok {
 				operandError(L, "perform arithmetic on", v, argumentRegister(L, i+1))
 			}

@@ -42,8 +42,8 @@ func operate(event string, compute func(a, b float64) float64) vm.GoFunction {
 		if callOperator(L, event, a, b) {
 			return 1
 		}
-		x, okX := asNumber(a)
-		y, okY := asNumber(b)
+		x, okX := asNumber(L, a)
+		y, okY := asNumber(L, b)
 		if !okX || !okY {
 			wrong, operand := a, vm.Instruction.B
 			if okX {
@@ -82,7 +82,7 @@ func operandRegister(L *vm.Stack, field func(vm.Instruction) int) int {
 }
 
 func negate(L *vm.Stack) int {
-	f, ok := asNumber(L.Get(1))
+	f, ok := asNumber(L, L.Get(1))
 	if !ok {
 		operandError(L, "perform arithmetic on", L.Get(1), operandRegister(L, vm.Instruction.B))
 	}

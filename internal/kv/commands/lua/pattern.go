@@ -22,11 +22,22 @@ type matcher struct {
 	level    int
 	captures [maxCaptures]struct{ start, length int }
 	depth    int
+	read     int // bytes of the pattern that have not been charged for
 }
 
 func newMatcher(m *Machine, L *vm.Stack, s, p string) *matcher {
 	p, _, _ = strings.Cut(p, "\x00") // a NUL ends the pattern, as in C
 	return &matcher{m: m, L: L, s: s, p: p}
+}
+
+// charge counts bytes of the pattern that are about to be read, since one attempt may read all of it for each byte of the subject.
+func (m *matcher) charge(bytes int) {
+	const batch, bytesPerStep = 256, 32
+	m.read += bytes
+	if m.read >= batch && m.m.env.CountsAll {
+		m.m.chargeSteps(m.L, m.read/bytesPerStep)
+		m.read = 0
+	}
 }
 
 // at returns byte i of the pattern, or 0 past its end.
@@ -50,6 +61,7 @@ func (m *matcher) match(s, p int) int {
 	}
 	defer func() { m.depth-- }()
 	for {
+		m.charge(1)
 		switch c := m.at(p); {
 		case p >= len(m.p):
 			return s
@@ -244,6 +256,7 @@ func (m *matcher) itemEnd(p int) int {
 			p++
 		}
 		for first := true; first || m.at(p) != ']'; first = false {
+			m.charge(1)
 			if p >= len(m.p) {
 				fail(m.L, "malformed pattern (missing ']')")
 			}
@@ -269,6 +282,7 @@ func (m *matcher) singleMatch(c byte, p, end int) bool {
 
 // inSet reports whether c is in the set between the brackets at p and end.
 func (m *matcher) inSet(c byte, p, end int) bool {
+	m.charge(end - p)
 	found := true
 	if m.at(p+1) == '^' {
 		found = false

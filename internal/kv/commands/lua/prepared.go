@@ -21,8 +21,8 @@ type preparedFunctions struct {
 
 // functionKey has a function's name, and the part of Env on which the steps of top-level code depend.
 type functionKey struct {
-	name         string
-	sparseTables bool
+	name      string
+	countsAll bool
 }
 
 // preparedFunction is a function, and everything that it can reach, as of the end of its library's top-level code.

@@ -47,7 +47,7 @@ func TestFunctionRunsAlikeOnANewAndOnAUsedMachine(t *testing.T) {
 			{"local text = ('x'):rep(30000)", "local t = {} for i = 1, 3000 do t[i] = text:sub(1, 900) .. i end return #t"},
 		} {
 			p, used := compileLibrary(t, d, library[0], library[1]), lua.New()
-			for _, env := range []lua.Env{{}, {}, {Bytes: 1 << 20}, {}, {Bytes: 20_000}, {}, {Steps: 3}, {}, {Steps: 500}, {SparseTables: true}} {
+			for _, env := range []lua.Env{{}, {}, {Bytes: 1 << 20}, {}, {Bytes: 20_000}, {}, {Steps: 3}, {}, {Steps: 500}, {CountsAll: true}} {
 				require.Equal(t, callFunction(lua.New(), p, env), callFunction(used, p, env), "%q", library)
 			}
 		}

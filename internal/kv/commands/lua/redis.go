@@ -89,7 +89,7 @@ func (m *Machine) arguments(L *vm.Stack) ([][]byte, string) {
 		if f, ok := L.Get(i).Number(); ok {
 			text = command.AppendDouble(text, f+0) // adding 0 turns -0 into 0
 		} else {
-			text = append(text, argString(L, i)...)
+			text = append(text, argSubject(L, i)...)
 		}
 		args = append(args, text[from:len(text):len(text)])
 	}
@@ -149,7 +149,7 @@ func (m *Machine) log(L *vm.Stack) int {
 	if n < 2 {
 		failReply("redis.log() requires two arguments or more.")
 	}
-	level, ok := asNumber(L.Get(1))
+	level, ok := asNumber(L, L.Get(1))
 	if !ok {
 		failReply("First argument must be a number (log level).")
 	}
@@ -173,7 +173,7 @@ func (m *Machine) setResp(L *vm.Stack) int {
 	if L.Top() != 1 {
 		failReply("redis.setresp() requires one argument.")
 	}
-	version, _ := asNumber(L.Get(1))
+	version, _ := asNumber(L, L.Get(1))
 	if version != 2 && version != 3 {
 		failReply("RESP version must be 2 or 3.")
 	}
@@ -186,6 +186,8 @@ func sha1Hex(L *vm.Stack) int {
 		failReply("wrong number of arguments")
 	}
 	text, _ := asString(L.Get(1))
+	const bytesPerStep = 32
+	L.Meter.Charge(len(text) / bytesPerStep)
 	L.Push(vm.String(digest(text)))
 	return 1
 }
@@ -198,6 +200,7 @@ func digest(text string) string {
 // singleStringArg returns the only argument of a function, which must be a string. Otherwise it pushes an error table
 // and returns false.
 func singleStringArg(L *vm.Stack) (string, bool) {
+	L.Meter.ChargeString(L.Get(1))
 	text, ok := L.Get(1).Text()
 	if !ok || L.Top() != 1 {
 		L.Push(errorTable("wrong number or type of arguments").Value())
@@ -227,7 +230,8 @@ func setRepl(L *vm.Stack) int {
 	if L.Top() != 1 {
 		failReply("redis.set_repl() requires one argument.")
 	}
-	if flags, _ := asNumber(L.Get(1)); toInteger(flags)&^3 != 0 {
+	flags, _ := asNumber(L, L.Get(1))
+	if toInteger(flags)&^3 != 0 {
 		failReply("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
 	return 0

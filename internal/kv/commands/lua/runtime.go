@@ -59,7 +59,7 @@ func bounds(L *vm.Stack) int {
 		if _, ok := L.Get(i + 1).Number(); ok {
 			continue
 		}
-		f, ok := asNumber(L.Get(i + 1))
+		f, ok := asNumber(L, L.Get(i+1))
 		if !ok {
 			fail(L, "'for' %s must be a number", which)
 		}

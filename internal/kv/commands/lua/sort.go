@@ -1,6 +1,10 @@
 package lua
 
-import "github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
+)
 
 // sorter performs exactly the comparisons of Lua 5.1's sort, so that equal elements end up in the same order. The
 // algorithm is median-of-three quicksort (Sedgewick, Algorithms in Modula-3).
@@ -22,6 +26,8 @@ func (m *Machine) tableSort(L *vm.Stack) int {
 	for i := range s.list {
 		s.list[i] = t.At(i + 1)
 	}
+	m.sorting = append(m.sorting, s.list)
+	defer func() { m.sorting = slices.Delete(m.sorting, len(m.sorting)-1, len(m.sorting)) }()
 	s.sort(1, len(s.list))
 	for i, v := range s.list {
 		m.storeAt(L, t, i+1, v)

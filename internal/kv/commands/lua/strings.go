@@ -45,7 +45,7 @@ func fromEnd(i int64, length int) int64 {
 }
 
 func (m *Machine) stringByte(L *vm.Stack) int {
-	s := argString(L, 1)
+	s := argSubject(L, 1)
 	from := fromEnd(optionalInteger(L, 2, 1), len(s))
 	to := min(fromEnd(optionalInteger(L, 3, from), len(s)), int64(len(s)))
 	from = max(from, 1)
@@ -55,6 +55,7 @@ func (m *Machine) stringByte(L *vm.Stack) int {
 	if to-from >= maxUnpack {
 		fail(L, "string slice too long")
 	}
+	L.Meter.Charge(int(to-from) / 8)
 	for _, c := range []byte(s[from-1 : to]) {
 		L.Push(vm.Number(c))
 	}
@@ -84,14 +85,14 @@ func stringDump(L *vm.Stack) int {
 }
 
 func stringLen(L *vm.Stack) int {
-	L.Push(vm.Number(len(argString(L, 1))))
+	L.Push(vm.Number(len(argSubject(L, 1))))
 	return 1
 }
 
 // mapBytes returns a function that applies change to each byte of a string. Case conversion is ASCII-only.
 func (m *Machine) mapBytes(change func(byte) byte) vm.GoFunction {
 	return func(L *vm.Stack) int {
-		s := argString(L, 1)
+		s := argSubject(L, 1)
 		m.chargeBytes(L, len(s))
 		text := []byte(s)
 		for i, c := range text {
@@ -103,7 +104,7 @@ func (m *Machine) mapBytes(change func(byte) byte) vm.GoFunction {
 }
 
 func (m *Machine) stringRep(L *vm.Stack) int {
-	s, n := argString(L, 1), max(argInt(L, 2), 0)
+	s, n := argSubject(L, 1), max(argInt(L, 2), 0)
 	if len(s) == 0 {
 		n = 0
 	}
@@ -113,7 +114,7 @@ func (m *Machine) stringRep(L *vm.Stack) int {
 }
 
 func (m *Machine) stringReverse(L *vm.Stack) int {
-	s := argString(L, 1)
+	s := argSubject(L, 1)
 	m.chargeBytes(L, len(s))
 	text := make([]byte, len(s))
 	for i := range text {
@@ -124,7 +125,7 @@ func (m *Machine) stringReverse(L *vm.Stack) int {
 }
 
 func (m *Machine) stringSub(L *vm.Stack) int {
-	s := argString(L, 1)
+	s := argSubject(L, 1)
 	from := max(fromEnd(argInteger(L, 2), len(s)), 1)
 	to := min(fromEnd(optionalInteger(L, 3, -1), len(s)), int64(len(s)))
 	if from > to {
@@ -146,12 +147,16 @@ func (m *Machine) stringFind(L *vm.Stack) int { return m.search(L, true) }
 func (m *Machine) stringMatch(L *vm.Stack) int { return m.search(L, false) }
 
 func (m *Machine) search(L *vm.Stack, isFind bool) int {
-	s, p := argString(L, 1), argString(L, 2)
+	s, p := argSubject(L, 1), argString(L, 2)
 	start := int(min(max(fromEnd(optionalInteger(L, 3, 1), len(s))-1, 0), int64(len(s))))
 	special, _, _ := strings.Cut(p, "\x00")
 	if isFind && (L.Get(4).IsTrue() || !strings.ContainsAny(special, "^$*+?.([%-")) {
-		m.chargeSteps(L, (len(s)-start)/64)
 		i := strings.Index(s[start:], p)
+		searched := len(s) - start
+		if i >= 0 && m.env.CountsAll {
+			searched = i
+		}
+		m.chargeSteps(L, searched/64)
 		if i < 0 {
 			L.Push(vm.Nil)
 			return 1
@@ -211,9 +216,12 @@ func (m *matcher) pushCapture(i, start, end int) {
 }
 
 func (m *Machine) stringGmatch(L *vm.Stack) int {
-	s, p := argString(L, 1), argString(L, 2)
+	subject, pattern := vm.NewUpvalue(vm.String(argSubject(L, 1))), vm.NewUpvalue(vm.String(argString(L, 2)))
 	start := 0
-	L.Push(L.NewFunction(func(L *vm.Stack) int {
+	iterator := L.NewFunction(func(L *vm.Stack) int {
+		s, _ := subject.Get().Text()
+		p, _ := pattern.Get().Text()
+		L.Meter.ChargeString(pattern.Get())
 		t := newMatcher(m, L, s, p)
 		for ; start <= len(s); start++ {
 			if end := t.find(start, 0); end >= 0 {
@@ -225,6 +233,10 @@ func (m *Machine) stringGmatch(L *vm.Stack) int {
 			}
 		}
 		return 0
-	}).Value())
+	})
+	if m.env.CountsAll {
+		iterator.Upvalues = []*vm.Upvalue{subject, pattern} // so that heapWalker reaches them
+	}
+	L.Push(iterator.Value())
 	return 1
 }

@@ -93,7 +93,7 @@ func (f *structFormat) order() byteOrder {
 func (m *Machine) structPack(L *vm.Stack) int {
 	f := m.newStructFormat(L)
 	var out []byte
-	argument := 2
+	argument, buffers := 2, m.meter.buffers
 	for f.rest != "" {
 		option, size, skipped := f.next(len(out))
 		m.chargeBytes(L, skipped+maxStructInteger)
@@ -121,7 +121,7 @@ func (m *Machine) structPack(L *vm.Stack) int {
 			if len(s) < size {
 				argumentError(L, argument+1, "string too short")
 			}
-			m.chargeBytes(L, size)
+			m.chargeOutput(L, size)
 			if out = append(out, s[:size]...); option == 's' {
 				out = append(out, 0)
 			}
@@ -130,6 +130,7 @@ func (m *Machine) structPack(L *vm.Stack) int {
 		}
 		argument++
 	}
+	m.meter.buffers = buffers
 	L.Push(vm.String(string(out)))
 	return 1
 }
@@ -173,7 +174,7 @@ func (f *structFormat) integer(data string, isSigned bool) vm.Value {
 
 func (m *Machine) structUnpack(L *vm.Stack) int {
 	f := m.newStructFormat(L)
-	data := argString(L, 2)
+	data := argSubject(L, 2)
 	start := optionalInteger(L, 3, 1)
 	if start <= 0 {
 		argumentError(L, 3, "offset must be 1 or greater")
@@ -201,7 +202,7 @@ func (m *Machine) structUnpack(L *vm.Stack) int {
 			L.Push(vm.Number(fromBits(f.order().Uint64([]byte(data[position : position+8])))))
 		case 'c':
 			if size == 0 { // the previous value is the length
-				length, ok := asNumber(L.Last())
+				length, ok := asNumber(L, L.Last())
 				if results == 0 || !ok {
 					fail(L, "format 'c0' needs a previous size")
 				}
@@ -217,6 +218,7 @@ func (m *Machine) structUnpack(L *vm.Stack) int {
 		case 's':
 			end := strings.IndexByte(data[position:], 0)
 			if end < 0 {
+				L.Meter.ChargeString(L.Get(2))
 				fail(L, "unfinished string in data")
 			}
 			m.pushSubstring(L, data[position:position+end])

@@ -15,10 +15,16 @@ func (m *Machine) store(L *vm.Stack, t *vm.Table, key, value vm.Value) {
 		return
 	}
 	checkKey(L, key)
-	if t.Len() == vm.MaxIndex && key.Equals(vm.Number(vm.MaxIndex+1)) {
+	L.Meter.ChargeString(key)
+	if key.Equals(vm.Number(vm.MaxIndex+1)) && m.isFull(t) {
 		fail(L, "table overflow: a table has room for a list of %d elements", vm.MaxIndex)
 	}
 	t.Set(key, value)
+}
+
+// isFull reports whether a table is a list whose length could not count another element.
+func (m *Machine) isFull(t *vm.Table) bool {
+	return t.Len() == vm.MaxIndex && (!m.env.CountsAll || m.length(t) == vm.MaxIndex)
 }
 
 func checkKey(L *vm.Stack, key vm.Value) {
@@ -35,7 +41,7 @@ func (m *Machine) storeAt(L *vm.Stack, t *vm.Table, i int, value vm.Value) {
 	if m.dialect != Legacy {
 		m.noteStore(L, t, i, length, value)
 	}
-	if i > length+1 && !value.IsNil() && !m.env.SparseTables {
+	if i > length+1 && !value.IsNil() && !m.env.CountsAll {
 		m.chargeBytes(L, (i-length)*slotBytes)
 	}
 	t.SetAt(i, value)
@@ -43,7 +49,8 @@ func (m *Machine) storeAt(L *vm.Stack, t *vm.Table, i int, value vm.Value) {
 
 // setIndex performs object[key] = value with metamethods. object was argument n.
 func (m *Machine) setIndex(L *vm.Stack, object, key, value vm.Value, n int) {
-	for range 100 {
+	for chain := range 100 {
+		L.Meter.Charge(min(chain, 1))
 		t, isTable := object.Table()
 		if isTable && (t.Metatable == nil || !t.Get(key).IsNil()) {
 			m.store(L, t, key, value)
@@ -52,6 +59,7 @@ func (m *Machine) setIndex(L *vm.Stack, object, key, value vm.Value, n int) {
 		if !isTable {
 			operandError(L, "index", object, argumentRegister(L, n))
 		}
+		L.Meter.ChargeString(key)
 		next := L.Metamethod(object, "__newindex")
 		switch next.Type() {
 		case vm.TypeNil:
@@ -80,13 +88,15 @@ func (m *Machine) set(L *vm.Stack) int {
 // next returns the entry after key, or nil at the end. It visits the array part in index order, then the other keys in
 // insertion order.
 func (m *Machine) next(L *vm.Stack, t *vm.Table, key vm.Value) (vm.Value, vm.Value) {
+	L.Meter.ChargeString(key)
+	L.Meter.Charge(t.SearchSteps())
 	following, value, skipped := t.Next(key)
 	if following.Equals(layoutKey) {
 		var more int
 		following, value, more = t.Next(following)
 		skipped += more
 	}
-	if !m.env.SparseTables {
+	if !m.env.CountsAll {
 		skipped = denseGap(t, key, following)
 	}
 	const skippedPerStep = 16

@@ -6,7 +6,7 @@
 //   - Each instruction is one step.
 //   - A table is traversed in the order of its list indexes, and then in the order in which its other keys were first set.
 //   - The registers that are in use at each instruction; see Stack. Measuring a script's memory costs a step for each.
-//   - What Table.Slots and Table.Next count.
+//   - What a Meter charges, and what the methods of Table and Stack report about their memory and work.
 //
 // The instruction set and the first three rules are the same as in github.com/yuin/gopher-lua, on which releases up to 0.5.0 ran scripts.
 package vm

@@ -17,9 +17,8 @@ type fields struct {
 	entries []field
 	// slots is a hash table with linear probing that is at most half full. It holds positions in entries, counted from 1. It is nil
 	// while there are at most maxScanned entries.
-	slots []uint32
-	// deleted is a number of entries at the start whose values are nil. With it, emptying a table by its first key takes linear time.
-	deleted int
+	slots   []uint32
+	deleted gap
 }
 
 type field struct{ key, value Value }
@@ -83,8 +82,8 @@ func (f *fields) set(key, v Value) {
 	switch {
 	case i >= 0:
 		f.entries[i].value = v
-		if i < f.deleted && !v.IsNil() {
-			f.deleted = i
+		if !v.IsNil() {
+			f.deleted.fill(i)
 		}
 	case !v.IsNil():
 		f.add(key, v)
@@ -112,16 +111,11 @@ func (f *fields) add(key, v Value) {
 
 // from returns the first entry at or after a position whose value is not nil, and the number of entries that it has looked at before.
 func (f *fields) from(position int) (key, v Value, skipped int) {
-	first := max(position, f.deleted)
-	i := first
-	for i < len(f.entries) && f.entries[i].value.IsNil() {
-		i++
+	if position < len(f.entries) && f.entries[position].value.IsNil() {
+		position, skipped = f.deleted.skip(position, len(f.entries), func(i int) bool { return f.entries[i].value.IsNil() })
 	}
-	if first == f.deleted {
-		f.deleted = i
+	if position >= len(f.entries) {
+		return Value{}, Value{}, skipped
 	}
-	if i >= len(f.entries) {
-		return Value{}, Value{}, i - first
-	}
-	return f.entries[i].key, f.entries[i].value, i - first
+	return f.entries[position].key, f.entries[position].value, skipped
 }

@@ -63,3 +63,6 @@ func (u *Upvalue) Set(v Value) {
 		u.value = v
 	}
 }
+
+// Replace is like Table.Replace for a variable whose scope has ended. Any other is a register.
+func (u *Upvalue) Replace(equal func(Value) Value) { u.value = equal(u.value) }

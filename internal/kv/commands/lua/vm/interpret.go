@@ -75,6 +75,7 @@ func (s *Stack) proceed(f *frame, r *window) {
 				s.set(a, s.Index(object, key))
 				return
 			}
+			meter.ChargeString(key)
 			result = t.Get(key)
 		case OpSetTable, OpSetField:
 			key, v := r.operand(p, i.B()), r.operand(p, i.C())
@@ -83,6 +84,7 @@ func (s *Stack) proceed(f *frame, r *window) {
 				s.assign(r[a], key, v)
 				return
 			}
+			meter.ChargeString(key)
 			t.fields.set(key, v)
 			continue
 		case OpNewTable:
@@ -123,6 +125,7 @@ func (s *Stack) proceed(f *frame, r *window) {
 			continue
 		case OpEqual:
 			x, y := r.operand(p, i.B()), r.operand(p, i.C())
+			meter.ChargeEquals(x, y)
 			isEqual := x.Equals(y)
 			if (!isEqual && x.word == tableWord && y.word == tableWord) || x.word == freedWord || y.word == freedWord {
 				s.test(i, x, y)

@@ -15,6 +15,7 @@ type list struct {
 	slots []Value
 	// sparse has the elements after those, which would leave too many slots empty. It is nil if there are none.
 	sparse *btree.Map[int, Value]
+	empty  gap // of slots
 }
 
 // last returns the largest index that is set.
@@ -43,9 +44,9 @@ func (l *list) set(i int, v Value) {
 		l.delete(i)
 	case i <= len(l.slots):
 		l.slots[i-1] = v
+		l.empty.fill(i - 1)
 	case l.sparse == nil && i-len(l.slots) <= slotsPerElement:
-		l.extend(i)
-		l.slots[i-1] = v
+		l.extend(i, v)
 	default:
 		l.setSparse(i, v)
 	}
@@ -58,6 +59,12 @@ func (l *list) setSparse(i int, v Value) {
 	l.sparse.Set(i, v)
 	if l.last()-len(l.slots) <= l.sparse.Len()*slotsPerElement {
 		l.makeDense()
+		return
+	}
+	// The last element is too far to be moved here.
+	for first, _, _ := l.sparse.Min(); first-len(l.slots) <= slotsPerElement; first, _, _ = l.sparse.Min() {
+		_, v, _ = l.sparse.PopMin()
+		l.extend(first, v)
 	}
 }
 
@@ -66,19 +73,21 @@ func (l *list) makeDense() {
 	if l.sparse == nil {
 		return
 	}
-	l.extend(l.last())
+	l.slots = slices.Grow(l.slots, l.last()-len(l.slots))
 	for i, v := range l.sparse.Scan {
-		l.slots[i-1] = v
+		l.extend(i, v)
 	}
 	l.sparse = nil
 }
 
-func (l *list) extend(length int) {
+// extend adds slots up to a length, and puts v into the last.
+func (l *list) extend(length int, v Value) {
 	const firstCapacity = 4
 	if length > cap(l.slots) {
 		l.slots = slices.Grow(l.slots, max(length, firstCapacity)-len(l.slots))
 	}
 	l.slots = l.slots[:length]
+	l.slots[length-1] = v
 }
 
 func (l *list) delete(i int) {
@@ -104,17 +113,21 @@ func (l *list) trim() {
 		length--
 	}
 	l.slots = l.slots[:length]
+	if int(l.empty.to) > length {
+		l.empty = gap{}
+	}
 	if cap(l.slots) > 3*length+alwaysKept {
 		l.slots = append([]Value(nil), l.slots...)
 	}
 }
 
-// after returns the first element after an index, or nil, and the number of empty slots before it.
+// after returns the first element after an index, or nil, and the number of empty slots that it has looked at before.
 func (l *list) after(index int) (i int, v Value, skipped int) {
-	for n, v := range l.slots[min(index, len(l.slots)):] {
-		if !v.IsNil() {
-			return index + n + 1, v, n
-		}
+	if index < len(l.slots) && l.slots[index].IsNil() {
+		index, skipped = l.empty.skip(index, len(l.slots), func(i int) bool { return l.slots[i].IsNil() })
+	}
+	if index < len(l.slots) {
+		return index + 1, l.slots[index], skipped
 	}
 	if l.sparse != nil {
 		l.sparse.Ascend(index+1, func(next int, element Value) bool {
@@ -122,5 +135,23 @@ func (l *list) after(index int) (i int, v Value, skipped int) {
 			return false
 		})
 	}
-	return i, v, 0
+	return i, v, skipped
+}
+
+func (l *list) all(yield func(int, Value) bool) {
+	for i, v := range l.slots {
+		if !v.IsNil() && !yield(i+1, v) {
+			return
+		}
+	}
+	if l.sparse != nil {
+		l.sparse.Scan(yield)
+	}
+}
+
+// shift returns the slots for a caller that moves the elements.
+func (l *list) shift() []Value {
+	l.makeDense()
+	l.empty = gap{}
+	return l.slots
 }

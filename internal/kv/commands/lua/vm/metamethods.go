@@ -1,6 +1,9 @@
 package vm
 
-import "math"
+import (
+	"math"
+	"strings"
+)
 
 // maxChain limits the tables that one __index or __newindex passes through.
 const maxChain = 100
@@ -30,7 +33,8 @@ func (s *Stack) Apply(f Value, arguments ...Value) Value {
 
 // Index returns object[key].
 func (s *Stack) Index(object, key Value) Value {
-	for range maxChain {
+	for n := range maxChain {
+		s.chargeLookup(key, n)
 		if t, ok := object.Table(); ok {
 			v := t.Get(key)
 			if !v.IsNil() {
@@ -52,7 +56,8 @@ func (s *Stack) Index(object, key Value) Value {
 
 // assign executes object[key] = v.
 func (s *Stack) assign(object, key, v Value) {
-	for range maxChain {
+	for n := range maxChain {
+		s.chargeLookup(key, n)
 		t, isTable := object.Table()
 		next := s.Metamethod(object, "__newindex")
 		switch {
@@ -71,6 +76,14 @@ func (s *Stack) assign(object, key, v Value) {
 		object = next
 	}
 	s.fail("loop in gettable")
+}
+
+// chargeLookup charges for the nth table of a chain. The globals and the libraries are the second of theirs.
+func (s *Stack) chargeLookup(key Value, n int) {
+	s.Meter.ChargeString(key)
+	if n > 1 {
+		s.Meter.Charge(1)
+	}
 }
 
 func (s *Stack) checkKey(key Value) {
@@ -150,7 +163,7 @@ func (s *Stack) Less(a, b Value) bool {
 	case TypeNumber:
 		return a.float() < b.float()
 	case TypeString:
-		return a.text() < b.text()
+		return s.compareStrings(a, b) < 0
 	}
 	result, ok := s.compareWith("__lt", a, b)
 	if !ok {
@@ -162,12 +175,17 @@ func (s *Stack) Less(a, b Value) bool {
 // lessOrEqual returns a <= b for operands that are not both numbers.
 func (s *Stack) lessOrEqual(a, b Value) bool {
 	if s.commonType(a, b) == TypeString {
-		return a.text() <= b.text()
+		return s.compareStrings(a, b) <= 0
 	}
 	if result, ok := s.compareWith("__le", a, b); ok {
 		return result
 	}
 	return !s.Less(b, a)
+}
+
+func (s *Stack) compareStrings(a, b Value) int {
+	s.Meter.Charge(min(len(a.text()), len(b.text())) / bytesPerStep)
+	return strings.Compare(a.text(), b.text())
 }
 
 func (s *Stack) commonType(a, b Value) Type {

@@ -9,13 +9,6 @@ const (
 	idleRegisters, idleFrames = 8 << 10, 64
 )
 
-// Meter counts the steps of a script.
-type Meter struct {
-	Steps int64
-	// CheckAt is the step from which Host.CheckLimits is called before each instruction.
-	CheckAt int64
-}
-
 // Host runs scripts on a World.
 type Host interface {
 	// CheckLimits returns an error if the script must stop. Otherwise it advances Meter.CheckAt.
@@ -76,6 +69,9 @@ func (s *Stack) From(n int) []Value { return s.registers[min(s.base+n-1, s.top):
 
 // InUse returns the registers of all frames. The slice is valid until the stack changes.
 func (s *Stack) InUse() []Value { return s.registers[:s.top] }
+
+// Reserved returns the number of registers that the stack has needed since Clear. It has memory for up to twice as many.
+func (s *Stack) Reserved() int { return s.reserved }
 
 // Push adds a value.
 func (s *Stack) Push(v Value) {
@@ -163,6 +159,7 @@ func (s *Stack) move(to, from, count, want int) {
 	top := to + want
 	s.reserve(top)
 	count = max(min(count, want, s.top-from), 0)
+	s.Meter.Charge(count / valuesPerStep)
 	for i := range count {
 		s.registers[to+i] = s.registers[from+i]
 	}

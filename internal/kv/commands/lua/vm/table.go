@@ -1,6 +1,9 @@
 package vm
 
-import "slices"
+import (
+	"math/bits"
+	"slices"
+)
 
 // MaxIndex is the largest list index. A table stores larger keys as fields.
 const MaxIndex = 1 << 20
@@ -10,11 +13,12 @@ type Table struct {
 	list      list
 	fields    fields
 	Metatable *Table
+	reserved  int // see Reserved
 }
 
 // NewTable returns an empty table with room for some list elements and fields.
 func NewTable(elements, fields int) *Table {
-	t := new(Table)
+	t := &Table{reserved: elements + 2*fields}
 	if elements > 0 {
 		t.list.slots = make([]Value, 0, elements)
 	}
@@ -78,16 +82,10 @@ func (t *Table) SetAt(i int, v Value) {
 }
 
 // Insert moves the elements from index i to Len up by one, and puts v at i. v must not be nil, and Len must be less than MaxIndex.
-func (t *Table) Insert(i int, v Value) {
-	t.list.makeDense()
-	t.list.slots = slices.Insert(t.list.slots, i-1, v)
-}
+func (t *Table) Insert(i int, v Value) { t.list.slots = slices.Insert(t.list.shift(), i-1, v) }
 
 // Remove moves the elements after index i down by one. i must be less than Len.
-func (t *Table) Remove(i int) {
-	t.list.makeDense()
-	t.list.slots = slices.Delete(t.list.slots, i-1, i)
-}
+func (t *Table) Remove(i int) { t.list.slots = slices.Delete(t.list.shift(), i-1, i) }
 
 // Next returns the entry after a key, or the first one if the key is nil. At the end, the key that it returns is nil. A key that the table
 // has never had stands for its first field. skipped is the number of empty slots or deleted fields that it had to pass.
@@ -107,7 +105,7 @@ func (t *Table) Next(key Value) (next, v Value, skipped int) {
 
 // All yields the entries in the order of Next. The table must not change meanwhile.
 func (t *Table) All(yield func(key, v Value) bool) {
-	for i, v, _ := t.list.after(0); !v.IsNil(); i, v, _ = t.list.after(i) {
+	for i, v := range t.list.all {
 		if !yield(Number(i), v) {
 			return
 		}
@@ -136,11 +134,38 @@ func (t *Table) Slots() int {
 	return min(len(t.list.slots)+t.list.sparse.Len()*slotsPerElement, t.Len())
 }
 
+// Reserved returns the memory for which the table was created, in slots.
+func (t *Table) Reserved() int { return t.reserved }
+
+// SearchSteps returns the steps that a lookup of a list index may take, beyond those in a list without sparse elements.
+func (t *Table) SearchSteps() int {
+	if t.list.sparse == nil {
+		return 0
+	}
+	return bits.Len(uint(t.list.sparse.Len())) / 8
+}
+
+// Replace passes each key and value, including the keys of deleted fields, to equal, which returns an equal one to take its place.
+func (t *Table) Replace(equal func(Value) Value) {
+	for i, v := range t.list.slots {
+		t.list.slots[i] = equal(v)
+	}
+	if t.list.sparse != nil {
+		indexes, values := t.list.sparse.KeyValues()
+		for n, i := range indexes {
+			t.list.sparse.Set(i, equal(values[n]))
+		}
+	}
+	for i, f := range t.fields.entries {
+		t.fields.entries[i] = field{equal(f.key), equal(f.value)}
+	}
+}
+
 // CopyFrom makes t equal to another table in everything that a script can observe, including steps. It reuses t's memory.
 func (t *Table) CopyFrom(other *Table) {
-	t.Metatable = other.Metatable
+	t.Metatable, t.reserved = other.Metatable, other.reserved
 	t.list.slots = overwrite(t.list.slots, other.list.slots)
-	t.list.sparse = nil
+	t.list.sparse, t.list.empty = nil, other.list.empty
 	if other.list.sparse != nil {
 		t.list.sparse = other.list.sparse.Copy()
 	}

@@ -5,6 +5,7 @@ import "slices"
 // closure executes OpClosure in a frame. captures are the instructions that follow it.
 func (s *Stack) closure(outer *frame, p *Prototype, captures []Instruction) *Function {
 	f := &Function{Prototype: p, Env: outer.function.Env, Upvalues: make([]*Upvalue, len(p.Upvalues))}
+	s.Meter.Charge(len(f.Upvalues) / 2)
 	for n := range f.Upvalues {
 		i := captures[n]
 		if i.Op() == OpGetUpvalue {

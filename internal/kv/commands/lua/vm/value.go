@@ -144,6 +144,9 @@ func (v Value) Equals(other Value) bool {
 	return v.pointer == other.pointer || (v.isString() && v.text() == other.text())
 }
 
+// Address identifies a table, a function, a userdata or a thread.
+func (v Value) Address() unsafe.Pointer { return v.pointer }
+
 // Key returns a key for Go's maps. Two keys are equal if Equals holds for their values.
 func (v Value) Key() any {
 	switch v.Type() {

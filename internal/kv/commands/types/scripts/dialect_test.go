@@ -161,8 +161,8 @@ func TestScriptTraversesATableKeyedByTimestamps(t *testing.T) {
 		"t.a = 2 return #cjson.encode(t)":   ":22",
 	} {
 		script := "local t = {[1700000000] = 1} " + use
-		require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.SparseTables, "", script), want, use)
-		require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.SparseTables-1, "", script), "Script stopped after", use)
+		require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.ScriptCosts, "", script), want, use)
+		require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.ScriptCosts-1, "", script), "Script stopped after", use)
 	}
 }
 
@@ -171,6 +171,6 @@ func TestScriptKeepsManyTablesKeyedByIDs(t *testing.T) {
 		for user = 1, 1000 do orders[user] = {[999999 - user] = 2, [user * 100] = 1} end
 		for _, items in ipairs(orders) do for _, n in pairs(items) do sum = sum + n end end
 		return sum .. ' ' .. next(orders[7])`
-	require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.SparseTables, "", script), "3000 700")
-	require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.SparseTables-1, "", script), "Script stopped")
+	require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.ScriptCosts, "", script), "3000 700")
+	require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.ScriptCosts-1, "", script), "Script stopped")
 }

@@ -63,8 +63,7 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	c.SeedChoices(env.Seed)
 	batchFormat := c.Format
 	c.InLegacyScript, c.Format = x.dialect == lua.Legacy, formatOfCall(args)
-	env.CountsUnfinished = c.Allows(formats.BoundedWork)
-	env.SparseTables = c.Allows(formats.SparseTables)
+	env.CountsAll = c.Allows(formats.ScriptCosts)
 	x.run(p, &env, r)
 	c.InLegacyScript, c.Format = false, batchFormat
 }
