@@ -25,7 +25,7 @@ type coroutine struct {
 	next    func() (struct{}, bool)
 	stop    func()
 	suspend func(struct{}) bool
-	values  []vm.Value // passed by resume and yield; they lie on the stack that is waiting
+	values  []vm.Value // passed by resume and yield; they are stored in the stack that is waiting
 	err     *failure
 }
 

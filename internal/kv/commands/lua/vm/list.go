@@ -13,7 +13,7 @@ const slotsPerElement = 4
 type list struct {
 	// slots has the elements up to some index. The last is not nil, and those beyond its length are.
 	slots []Value
-	// sparse has the elements after those, which would leave too many slots empty. It is nil if there are none.
+	// sparse has the elements after those, which would leave too many slots empty. It is nil or has at least one.
 	sparse *btree.Map[int, Value]
 	empty  gap // of slots
 }
