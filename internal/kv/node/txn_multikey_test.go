@@ -131,7 +131,7 @@ func changing(s *testNode, next func(*replica.Request) bool) func(*replica.Reque
 
 func TestReadsOfHotKeysShareTheirLocks(t *testing.T) {
 	t.Parallel()
-	s := startCluster(t, 1, 4, 1)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0] // a slow reader would make fewer attempts
 	const readers, attempts = 20, 3
 	var txns *txn.Service
 	var commits atomic.Int32
