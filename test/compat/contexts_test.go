@@ -31,8 +31,8 @@ func TestEveryCommandMatchesRedisInEveryContext(t *testing.T) {
 	})
 	eachLayout(t, func(t *testing.T, address string) {
 		redis, values := startReference(t), serverValues(t)
-		for _, context := range callContexts {
-			for protocol := 2; protocol <= 3; protocol++ {
+		for i, context := range callContexts {
+			for _, protocol := range protocolsFor(t, i) {
 				t.Run(fmt.Sprintf("%s/RESP%d", context.name, protocol), func(t *testing.T) {
 					ours, theirs := newContextServer(t, address, &context, protocol), newContextServer(t, redis, &context, protocol)
 					for _, spec := range specs {
@@ -51,6 +51,18 @@ func TestEveryCommandMatchesRedisInEveryContext(t *testing.T) {
 			}
 		}
 	})
+}
+
+// protocolsFor returns the protocols for the nth context in the layout of a test. A short run of all commands gives each layout one of
+// them, so each context still meets both protocols and both layouts.
+func protocolsFor(layout *testing.T, n int) []int {
+	if long.Enabled() || *comparedCommands != "" {
+		return []int{2, 3}
+	}
+	if strings.HasSuffix(layout.Name(), "partitions=1") {
+		n++
+	}
+	return []int{2 + n%2}
 }
 
 // A call that both servers reject compares little. A new command may need an entry in the table of values of package redisdiff.
