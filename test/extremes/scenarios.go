@@ -246,6 +246,8 @@ var scriptCases = []Case{
 	Case("EVAL redis.call('del','d')·return·#{" + strings.Repeat("{},", 40_000) + "} 0"),
 	Case("FUNCTION LOAD #!lua·name=m¶redis.register_function('g',function()·return·#{" + strings.Repeat("1,", 60_000) + "}·end)"),
 	"FUNCTION DUMP", "FUNCTION LIST WITHCODE",
+	library("local t,s={},('x'):rep(1e6) for i=1,1e9 do t[s..i]=1 t[s..i]=nil end"), library("local t={} for i=1,1e9 do t[i]={i} end"),
+	library("local s=('a'):rep(1e6):gsub('.',('b'):rep(1e3))"),
 	script("return #string.rep('x',1e9)"), script("local s='x' while true do s=s..s end"), script("local t={} for i=1,1e9 do t[i]={i} end"),
 	script("local t={} for i=1,1e9 do t['k'..i]=i end"), script("local function f() return 1+f() end f()"),
 	script("local t={} for i=1,1e9 do t[i]=coroutine.wrap(function() coroutine.yield() end) t[i]() end"),
@@ -266,4 +268,9 @@ const sharedTables = "local t={string.rep('x',100)} for i=1,40 do t={t,t} end "
 // script returns a call of a script that every replica runs.
 func script(source string) Case {
 	return Case("EVAL " + strings.ReplaceAll("redis.call('del','d') "+source, " ", "·") + " 1 d")
+}
+
+// library returns a call that loads a library with top-level code, which every replica runs.
+func library(source string) Case {
+	return Case("FUNCTION LOAD #!lua·name=n¶" + strings.ReplaceAll(source, " ", "·"))
 }

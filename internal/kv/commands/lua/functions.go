@@ -2,14 +2,18 @@ package lua
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/lua/vm"
 )
 
-// loadSteps is the step limit for registering a library's functions.
-const loadSteps = 10_000_000
+// The limits for registering a library's functions. They are the same on all nodes, because any node may have to open a stored library.
+const (
+	LoadSteps = 10_000_000
+	loadBytes = 16 << 20
+)
 
 // Function describes a function that a library registers.
 type Function struct {
@@ -23,15 +27,24 @@ type registration struct {
 	callback *vm.Function
 }
 
-// Functions returns the functions that a library registers. The text of an error is suitable as a reply to the client.
-func (m *Machine) Functions(p *Program) ([]Function, error) {
+// Functions returns the functions that a library registers. The text of an error is suitable as a reply to the client. Without
+// countsAll, the limits are those of old log entries; see Env.CountsAll.
+func (m *Machine) Functions(p *Program, countsAll bool) ([]Function, error) {
+	env := &Env{Steps: LoadSteps, CountsAll: countsAll}
+	if countsAll {
+		env.Bytes = loadBytes
+	}
 	var functions []Function
-	err := m.execute(p.dialect, &Env{Steps: loadSteps}, func(L *vm.Stack) {
+	err := m.execute(p.dialect, env, func(L *vm.Stack) {
 		m.registerAll(L, p)
 		for _, r := range m.registered {
 			functions = append(functions, r.Function)
 		}
 	})
+	if countsAll && m.meter.stopped != nil && m.meter.stopped.Bytes > 0 {
+		return nil, fmt.Errorf("ERR Error registering functions: the library's top-level code needs more than %d MiB of memory: "+
+			"keep large data in keys", loadBytes>>20)
+	}
 	if m.meter.stopped != nil {
 		return nil, errors.New("ERR Error registering functions: ERR FUNCTION LOAD timeout")
 	}

@@ -69,5 +69,5 @@ func Load(spec *command.Spec, args [][]byte, format int) (*command.Spec, [][]byt
 
 // LibraryChange returns the arguments of RINGKV.LIBRARY for a FUNCTION command, in a cluster that allows this batch format.
 func LibraryChange(args [][]byte, format int) [][]byte {
-	return append([][]byte{withFormatSuffix("function", min(format, formats.StandardLua))}, args[1:]...)
+	return append([][]byte{withFormatSuffix("function", format)}, args[1:]...)
 }

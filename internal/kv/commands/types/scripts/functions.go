@@ -21,15 +21,15 @@ const (
 )
 
 // findFunction looks up a function. On failure it writes an error reply.
-func findFunction(st *store.Store, d lua.Dialect, name string, r *command.Reply) (p program, ok bool) {
+func findFunction(st *store.Store, loader loader, name string, r *command.Reply) (p program, ok bool) {
 	library := libraryOf(st, name)
 	if library == nil {
 		r.Error("ERR Function not found")
 		return p, false
 	}
 	code := st.Metadata(store.Libraries, string(library))
-	for _, d := range [...]lua.Dialect{d, otherDialect(d)} { // see openStored
-		l, err := openLibrary(d, code)
+	for _, candidate := range storedLoaders[loader] {
+		l, err := candidate.open(code)
 		if err != nil {
 			continue
 		}
@@ -50,43 +50,8 @@ func libraryOf(st *store.Store, function string) []byte {
 // IsReadOnlyFunction reports whether a stored function has the no-writes flag. The caller must hold the store's read
 // lock.
 func IsReadOnlyFunction(st *store.Store, function string) bool {
-	p, ok := findFunction(st, lua.Standard, function, new(command.Reply))
+	p, ok := findFunction(st, latestLoader, function, new(command.Reply))
 	return ok && p.flags&lua.NoWrites != 0
-}
-
-// library is a compiled library and the functions it registers.
-type library struct {
-	*lua.Program
-	functions []lua.Function
-}
-
-// openLibrary compiles a library. The error text is suitable as a reply.
-func openLibrary(d lua.Dialect, code []byte) (*library, error) {
-	return getOrBuild(&programs.libraries[d], code, func(code []byte) (*library, error) {
-		p, err := d.CompileLibrary(code)
-		if err != nil {
-			return nil, err
-		}
-		machine := programs.machines.Get().(*lua.Machine)
-		defer programs.machines.Put(machine)
-		functions, err := machine.Functions(p)
-		return &library{p, functions}, err
-	})
-}
-
-// openStored compiles a previously accepted library, falling back to the other dialect if it fails in d.
-func openStored(d lua.Dialect, code []byte) (*library, error) {
-	if l, err := openLibrary(d, code); err == nil {
-		return l, nil
-	}
-	return openLibrary(otherDialect(d), code)
-}
-
-func otherDialect(d lua.Dialect) lua.Dialect {
-	if d == lua.Legacy {
-		return lua.Standard
-	}
-	return lua.Legacy
 }
 
 // libraries maps the names of a partition's libraries to their code.
@@ -119,8 +84,8 @@ func CountFunctions(st *store.Store) (libraries, functions int) {
 }
 
 // add adds a library and returns its name.
-func (l libraries) add(d lua.Dialect, code []byte, replace bool) (name string, err error) {
-	opened, err := openLibrary(d, code)
+func (l libraries) add(loader loader, code []byte, replace bool) (name string, err error) {
+	opened, err := loader.open(code)
 	if err != nil {
 		return "", err
 	}
@@ -132,7 +97,7 @@ func (l libraries) add(d lua.Dialect, code []byte, replace bool) (name string, e
 		if other == name {
 			continue
 		}
-		o, err := openStored(d, code)
+		o, err := loader.openStored(code)
 		if err != nil {
 			return "", err
 		}
@@ -147,7 +112,7 @@ func (l libraries) add(d lua.Dialect, code []byte, replace bool) (name string, e
 }
 
 // save replaces the stored libraries with l and increments the change sequence number.
-func (l libraries) save(st *store.Store, d lua.Dialect) error {
+func (l libraries) save(st *store.Store, loader loader) error {
 	number, _ := readCounters(st, store.Libraries)
 	size := uint64(0)
 	for _, code := range l {
@@ -159,7 +124,7 @@ func (l libraries) save(st *store.Store, d lua.Dialect) error {
 	clearNamespace(st, store.Libraries)
 	for _, name := range l.names() { // in a fixed order: in another dialect two libraries may register the same name
 		st.PutMetadata(store.Libraries, name, l[name])
-		opened, err := openStored(d, l[name])
+		opened, err := loader.openStored(l[name])
 		if err != nil {
 			return err
 		}
@@ -176,9 +141,9 @@ func (l libraries) save(st *store.Store, d lua.Dialect) error {
 // namespace, for the other partitions to install.
 func changeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 	all := allLibraries(c.Store)
-	name, err := all.change(dialectOf(args), args[1:])
+	name, err := all.change(loaderOf(args), args[1:])
 	if err == nil {
-		err = all.save(c.Store, dialectOf(args))
+		err = all.save(c.Store, loaderOf(args))
 	}
 	if err != nil {
 		r.Error(err.Error())
@@ -197,10 +162,10 @@ func changeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // change applies FUNCTION LOAD, DELETE, FLUSH or RESTORE to l.
-func (l libraries) change(d lua.Dialect, args [][]byte) (loaded string, err error) {
+func (l libraries) change(loader loader, args [][]byte) (loaded string, err error) {
 	switch change := args[1]; {
 	case command.Is(change, "LOAD"):
-		return l.load(d, args)
+		return l.load(loader, args)
 	case command.Is(change, "DELETE"):
 		if _, exists := l[string(args[2])]; !exists {
 			return "", errText("Library not found")
@@ -214,7 +179,7 @@ func (l libraries) change(d lua.Dialect, args [][]byte) (loaded string, err erro
 		clear(l)
 		return "", nil
 	}
-	return "", l.restore(d, args)
+	return "", l.restore(loader, args)
 }
 
 type errText string
@@ -222,18 +187,18 @@ type errText string
 func (e errText) Error() string { return "ERR " + string(e) }
 
 // FUNCTION LOAD [REPLACE] function-code
-func (l libraries) load(d lua.Dialect, args [][]byte) (name string, err error) {
+func (l libraries) load(loader loader, args [][]byte) (name string, err error) {
 	options, code := args[2:len(args)-1], args[len(args)-1]
 	for _, o := range options {
 		if !command.Is(o, "REPLACE") {
 			return "", errText("Unknown option given: " + string(o))
 		}
 	}
-	return l.add(d, code, len(options) > 0)
+	return l.add(loader, code, len(options) > 0)
 }
 
 // FUNCTION RESTORE serialized-value [FLUSH | APPEND | REPLACE]
-func (l libraries) restore(d lua.Dialect, args [][]byte) error {
+func (l libraries) restore(loader loader, args [][]byte) error {
 	policy := []byte("APPEND")
 	if len(args) == 4 {
 		policy = args[3]
@@ -252,11 +217,20 @@ func (l libraries) restore(d lua.Dialect, args [][]byte) error {
 	if isFlush {
 		clear(l)
 	}
+	var steps int64
 	for _, code := range codes {
-		if o, err := openLibrary(d, code); err == nil && l[o.Name()] != nil && !isReplace {
+		o, err := loader.open(code)
+		if err != nil {
+			return err
+		}
+		if l[o.Name()] != nil && !isReplace {
 			return errText("Library " + o.Name() + " already exists") // unquoted here, as in Redis
 		}
-		if _, err := l.add(d, code, isReplace); err != nil {
+		steps += o.steps
+		if loader == latestLoader && steps > lua.LoadSteps {
+			return errText("the libraries take too many steps to load in one command: use FUNCTION LOAD for each")
+		}
+		if _, err := l.add(loader, code, isReplace); err != nil {
 			return err
 		}
 	}
@@ -335,7 +309,7 @@ func listFunctions(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 func replyLibrary(name string, code []byte, withCode bool, r *command.Reply) {
-	l, err := openStored(lua.Standard, code)
+	l, err := latestLoader.openStored(code)
 	if err != nil { // it was compiled before it was stored
 		l = &library{}
 	}

@@ -7,11 +7,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/lua"
 )
 
-// programCache caches compiled programs by dialect and source. Compilation depends on nothing else, so all partitions
+// programCache caches compiled programs by source, and by dialect or loader. They depend on nothing else, so all partitions
 // share the cache.
 type programCache struct {
 	scripts   [dialects]generationalCache[*script]
-	libraries [dialects]generationalCache[*library]
+	libraries [loaders]generationalCache[*library]
 	rules     generationalCache[*permissions]
 	machines  sync.Pool
 }
@@ -23,7 +23,7 @@ const programCacheBytes = 16 << 20
 
 var programs = &programCache{
 	scripts:   [dialects]generationalCache[*script]{{limit: programCacheBytes}, {limit: programCacheBytes}},
-	libraries: [dialects]generationalCache[*library]{{limit: programCacheBytes}, {limit: programCacheBytes}},
+	libraries: [loaders]generationalCache[*library]{{limit: programCacheBytes}, {limit: programCacheBytes}, {limit: programCacheBytes}},
 	rules:     generationalCache[*permissions]{limit: 1 << 20},
 	machines:  sync.Pool{New: func() any { return lua.New() }},
 }

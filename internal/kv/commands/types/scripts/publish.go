@@ -42,7 +42,7 @@ func mayCountReceivers(p *lua.Program, text []byte, args [][]byte) bool {
 func StoredMayCountReceivers(st *store.Store, args [][]byte) (mayCount, found bool) {
 	name := string(args[nameAt])
 	if asked, _ := clientCommand(args); isFunction(string(asked)) {
-		p, ok := findFunction(st, dialectOf(args), name, new(command.Reply))
+		p, ok := findFunction(st, loaderOf(args), name, new(command.Reply))
 		code := st.Metadata(store.Libraries, string(libraryOf(st, name)))
 		return ok && mayCountReceivers(p.Program, code, args), ok
 	}

@@ -150,7 +150,7 @@ func seed(c *command.Context, args [][]byte) uint64 {
 // findProgram returns the script or function to run. On failure it writes an error reply.
 func findProgram(c *command.Context, asked string, args [][]byte, r *command.Reply) (p program, ok bool) {
 	if isFunction(asked) {
-		return findFunction(c.Store, dialectOf(args), string(args[nameAt]), r)
+		return findFunction(c.Store, loaderOf(args), string(args[nameAt]), r)
 	}
 	text := args[textAt]
 	if len(text) == 0 {
