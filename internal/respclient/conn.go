@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"syscall"
 	"time"
 )
 
@@ -51,6 +52,24 @@ func (c *Conn) Do(ctx context.Context, words ...string) (*Reply, error) {
 		return nil, c.wrapError(ctx, err)
 	}
 	return &c.reply, c.reply.Err()
+}
+
+// IsIdle reports whether a TCP connection is open and has no unsolicited data. It does not wait.
+func (c *Conn) IsIdle() bool {
+	socket, ok := c.conn.(syscall.Conn)
+	if !ok || c.in.Buffered() > 0 {
+		return false
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return false
+	}
+	var peekErr error
+	err = raw.Read(func(fd uintptr) bool {
+		_, _, peekErr = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK)
+		return true
+	})
+	return err == nil && errors.Is(peekErr, syscall.EAGAIN)
 }
 
 // DisableOrdering lets the connection's pipelined commands for different partitions run concurrently. It is not an error if the

@@ -123,7 +123,7 @@ func TestShellCompletesRedisCommands(t *testing.T) {
 		require.Equal(t, want, completeLine(t.Context(), s, line), line)
 	}
 	var out strings.Builder
-	require.NoError(t, runLine(t.Context(), s, []string{"help"}, &out, io.Discard))
+	require.NoError(t, newLineRunner(s, &out, io.Discard).run(t.Context(), []string{"help"}))
 	require.Contains(t, out.String(), "doctor", "help is a shell command")
 }
 

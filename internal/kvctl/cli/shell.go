@@ -64,7 +64,7 @@ func runShell(cmd *cobra.Command, s *session.Session) error {
 	in, out, errOut := cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
 	s.InShell = true
 	sh := &shell.Shell{
-		Run:     func(ctx context.Context, words []string) error { return runLine(ctx, s, words, out, errOut) },
+		Run:     newLineRunner(s, out, errOut).run,
 		Prompt:  "ringkv> ",
 		History: historyFile(),
 		Secret:  hasPassword,
@@ -114,7 +114,7 @@ func historyFile() string {
 	return filepath.Join(dir, "ringkv", "history")
 }
 
-// lineCommand returns the shell's command tree. Flags retain their values, so each line needs a new tree.
+// lineCommand returns the shell's command tree. Flags retain their values, so each of kvctl's commands needs a new tree.
 func lineCommand(s *session.Session, out, errOut io.Writer) *cobra.Command {
 	root := newRoot()
 	root.Use, root.Short, root.Long, root.Version = "shell", "Shell commands", "", ""

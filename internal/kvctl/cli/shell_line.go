@@ -20,21 +20,31 @@ import (
 // ownPrefix starts a line of the shell that is one of kvctl's commands, even if Redis has one of that name.
 const ownPrefix = "kvctl"
 
-// runLine executes one line of the shell.
-func runLine(ctx context.Context, s *session.Session, words []string, out, errOut io.Writer) error {
+// lineRunner executes the lines of a shell.
+type lineRunner struct {
+	session     *session.Session
+	out, errOut io.Writer
+	// commands is only searched. Building a tree takes longer than most Redis commands.
+	commands *cobra.Command
+}
+
+func newLineRunner(s *session.Session, out, errOut io.Writer) *lineRunner {
+	return &lineRunner{session: s, out: out, errOut: errOut, commands: lineCommand(s, out, errOut)}
+}
+
+func (r *lineRunner) run(ctx context.Context, words []string) error {
 	if strings.EqualFold(words[0], "exit") || strings.EqualFold(words[0], "quit") {
 		return shell.ErrExit
 	}
-	root := lineCommand(s, out, errOut)
 	switch {
 	case words[0] == ownPrefix:
-		return runOwnLine(ctx, s, root, words[1:])
-	case isOwnLine(root, words):
-		return runOwnLine(ctx, s, root, words)
-	case s.Shell.InTransaction || !isTraceable(words):
-		return runRedisLine(ctx, s, root, words, out, errOut)
+		return r.runOwn(ctx, words[1:])
+	case isOwnLine(r.commands, words):
+		return r.runOwn(ctx, words)
+	case r.session.Shell.InTransaction || !isTraceable(words):
+		return r.runRedis(ctx, words)
 	}
-	err := runOwnLine(ctx, s, root, words)
+	err := r.runOwn(ctx, words)
 	if errors.Is(err, shell.ErrFailed) { // the key does not exist, which is no failure in Redis
 		return nil
 	}
@@ -66,13 +76,15 @@ func isTraceable(words []string) bool {
 	return len(words) == 2 && (words[0] == "get" || words[0] == "del") && !strings.HasPrefix(words[1], "-")
 }
 
-// runOwnLine runs one of kvctl's commands. Those cannot be queued, so they abort a transaction, as an unknown command does in Redis.
-func runOwnLine(ctx context.Context, s *session.Session, root *cobra.Command, words []string) error {
+// runOwn runs one of kvctl's commands. Those cannot be queued, so they abort a transaction, as an unknown command does in Redis.
+func (r *lineRunner) runOwn(ctx context.Context, words []string) error {
+	s := r.session
 	if s.Shell.InTransaction && len(words) > 0 && words[0] != "help" {
 		s.Shell.Close()
 		return fmt.Errorf("kvctl's command %q cannot run in a transaction, which is now aborted: end it with DISCARD, "+
 			"and use only Redis commands after MULTI", words[0])
 	}
+	root := lineCommand(s, r.out, r.errOut)
 	root.SetArgs(words)
 	err := simplifyCanceled(ctx, root.ExecuteContext(ctx))
 	if errors.Is(err, cmdline.ErrReported) {
@@ -81,14 +93,15 @@ func runOwnLine(ctx context.Context, s *session.Session, root *cobra.Command, wo
 	return err
 }
 
-// runRedisLine sends a line to the cluster as a Redis command.
-func runRedisLine(ctx context.Context, s *session.Session, root *cobra.Command, words []string, out, errOut io.Writer) error {
+// runRedis sends a line to the cluster as a Redis command.
+func (r *lineRunner) runRedis(ctx context.Context, words []string) error {
+	s := r.session
 	t, err := s.OpenTarget(ctx)
 	if err != nil {
 		return err
 	}
 	if session.IsStreaming(words) && !s.Shell.InTransaction {
-		return s.Listen(ctx, t, "", words, out, errOut)
+		return s.Listen(ctx, t, "", words, r.out, r.errOut)
 	}
 	reply, err := s.SendInShell(ctx, t, session.ReplyTimeout(words), words)
 	if reply == nil {
@@ -96,18 +109,18 @@ func runRedisLine(ctx context.Context, s *session.Session, root *cobra.Command, 
 	}
 	answer, isServerError := errors.AsType[respclient.ServerError](err)
 	if isServerError && strings.HasPrefix(string(answer), "ERR unknown command") && !strings.Contains(string(answer), "does not support") {
-		root.SuggestionsMinimumDistance = 2
-		if similar := root.SuggestionsFor(words[0]); len(similar) > 0 {
+		r.commands.SuggestionsMinimumDistance = 2
+		if similar := r.commands.SuggestionsFor(words[0]); len(similar) > 0 {
 			return fmt.Errorf("unknown command %q: did you mean %s?", words[0], strings.Join(similar, " or "))
 		}
 		return fmt.Errorf("unknown command %q: it is neither a shell command nor a Redis command; help lists the shell commands", words[0])
 	}
-	session.PrintReply(out, words, reply)
+	session.PrintReply(r.out, words, reply)
 	if isServerError || (strings.EqualFold(words[0], "EXEC") && hasTransactionFailed(reply)) {
 		return shell.ErrFailed
 	}
 	if words[0] == "watch" && s.Interactive {
-		fmt.Fprintln(errOut, "This was Redis's WATCH. To print the changes of a key, enter: kvctl watch KEY")
+		fmt.Fprintln(r.errOut, "This was Redis's WATCH. To print the changes of a key, enter: kvctl watch KEY")
 	}
 	return nil
 }

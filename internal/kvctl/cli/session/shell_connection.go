@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"errors"
-	"os"
 	"strings"
 	"time"
 
@@ -30,7 +29,7 @@ var (
 // SendInShell is like SendRedis, but uses the shell's connection.
 func (s *Session) SendInShell(ctx context.Context, t target.Target, timeout time.Duration, words []string) (*respclient.Reply, error) {
 	c, name := &s.Shell, strings.ToUpper(words[0])
-	if c.conn != nil && !isIdle(c.conn) {
+	if c.conn != nil && !c.conn.IsIdle() { // after a failed send, the command's outcome would be unknown
 		c.Close()
 	}
 	if c.aborted && (c.InTransaction || name == "MULTI") && name != "RESET" {
@@ -50,15 +49,6 @@ func (s *Session) SendInShell(ctx context.Context, t target.Target, timeout time
 		s.TrackReply(words, reply)
 	}
 	return reply, err
-}
-
-// isIdle reports whether a connection is open and has no unsolicited data. After a failed send, a command's outcome would be unknown.
-func isIdle(conn *respclient.Conn) bool {
-	err := conn.SetDeadline(time.Now().Add(time.Millisecond))
-	if err == nil {
-		err = conn.Read(new(respclient.Reply))
-	}
-	return errors.Is(err, os.ErrDeadlineExceeded) && conn.SetDeadline(time.Time{}) == nil
 }
 
 // Close closes the connection, which aborts its transaction.
