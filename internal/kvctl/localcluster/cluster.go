@@ -305,12 +305,17 @@ func (c *Cluster) stopAll() {
 // tickTimeout bounds one pass.
 const tickTimeout = 10 * time.Second
 
+// pollDelay returns the time until the next check for something that is awaited since start. It grows, so that a short wait ends
+// promptly and a long one costs little.
+func pollDelay(start time.Time) time.Duration { return max(time.Since(start)/10, 10*time.Millisecond) }
+
 // coordinate runs coordinator passes until ctx is done.
 func (c *Cluster) coordinate(ctx context.Context) {
+	started := time.Now()
 	for {
 		var again <-chan time.Time // nil if only a change should trigger a pass
 		if after := c.tick(ctx); after > 0 {
-			again = time.After(after)
+			again = time.After(min(after, pollDelay(started)))
 		}
 		select {
 		case <-ctx.Done():

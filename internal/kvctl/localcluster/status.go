@@ -256,13 +256,15 @@ func (s *Status) count(answers []nodeReport) {
 // WaitFor polls the status until condition holds or ctx is done, and returns the last status either way. It polls less
 // often when responses are slow, to avoid loading busy nodes.
 func (c *Cluster) WaitFor(ctx context.Context, condition func(*Status) bool) (Status, error) {
+	started := time.Now()
 	for {
 		asked := time.Now()
 		s := c.Status(ctx)
 		if condition(&s) && ctx.Err() == nil {
 			return s, nil
 		}
-		if err := tasks.Sleep(ctx, min(max(50*time.Millisecond, 20*time.Since(asked)), time.Second)); err != nil {
+		delay := min(max(50*time.Millisecond, 20*time.Since(asked)), time.Second, pollDelay(started))
+		if err := tasks.Sleep(ctx, delay); err != nil {
 			return s, err
 		}
 	}
