@@ -24,6 +24,8 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
+const bufferBytes = 64 << 10
+
 // Dumper writes one dump.
 type Dumper struct {
 	// API selects the point in time and, unless AllDatabases is set, the database.
@@ -53,7 +55,7 @@ func (d *Dumper) IsWholeCluster() bool { return d.AllDatabases && d.Prefix == ""
 
 // WriteMarked is like Write, but lets a Restorer detect that the dump has failed or was truncated.
 func (d *Dumper) WriteMarked(ctx context.Context, to io.Writer) error {
-	buffered := bufio.NewWriter(to)
+	buffered := bufio.NewWriterSize(to, bufferBytes)
 	marked := dumpfile.NewWriter(buffered)
 	err := d.Write(ctx, marked)
 	return cmp.Or(err, marked.End(err == nil), buffered.Flush())
@@ -61,7 +63,7 @@ func (d *Dumper) WriteMarked(ctx context.Context, to io.Writer) error {
 
 // Write writes everything that it can read. Call Incomplete afterwards to find out what is missing.
 func (d *Dumper) Write(ctx context.Context, to io.Writer) (err error) {
-	d.out = bufio.NewWriter(to)
+	d.out = bufio.NewWriterSize(to, bufferBytes)
 	defer func() { err = errors.Join(err, d.out.Flush()) }()
 	if !d.AllDatabases {
 		return d.writeDatabase(ctx)
@@ -155,7 +157,7 @@ func (d *Dumper) writeKeys(ctx context.Context) error {
 func (d *Dumper) copyLines(in io.Reader) (page string, err error) {
 	out := dumpfile.NewLengthWriter(d.out)
 	defer out.Close()
-	for lines := bufio.NewReaderSize(in, 64<<10); ; {
+	for lines := bufio.NewReaderSize(in, bufferBytes); ; {
 		line, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) && len(line) == 0 {
 			return "", out.Flush()

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/fnv"
+	"hash/maphash"
 	"io"
 	"net/http"
 	"sync/atomic"
@@ -21,13 +21,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 )
 
-const (
-	// restoreWorkers is the number of batches in flight.
-	restoreWorkers = 8
-	// batchElements and batchBytes limit a batch of more than one record.
-	batchElements = 5000
-	batchBytes    = 1 << 20
-)
+// restoreWorkers is the number of batches in flight.
+const restoreWorkers = 8
 
 // FileDatabases is the Restorer.Database that restores each key to the database that the file names.
 const FileDatabases = -1
@@ -166,22 +161,18 @@ func (r *Restorer) Write(ctx context.Context, file io.ReadSeeker) error {
 	return nil
 }
 
-// distribute passes the records to workers by key.
+// distribute passes the records to workers by key, so that the writes of each key stay in order.
 func (r *Restorer) distribute(ctx context.Context, file io.ReadSeeker) error {
 	workers, ctx := errgroup.WithContext(ctx)
-	var queues [restoreWorkers]chan *dumpfile.Record
-	for i := range queues {
-		queues[i] = make(chan *dumpfile.Record, 16)
-		workers.Go(func() error { return r.writeBatches(ctx, queues[i]) })
+	var batchers [restoreWorkers]*batcher
+	for i := range batchers {
+		batchers[i] = newBatcher()
+		workers.Go(func() error { return r.writeBatches(ctx, batchers[i].full) })
 	}
 	workers.Go(func() error {
-		defer func() {
-			for _, queue := range queues {
-				close(queue)
-			}
-		}()
 		now := time.Now() // a single cutoff, so that no key is partially written
-		return r.each(ctx, file, nil, func(record *dumpfile.Record) error {
+		seed := maphash.MakeSeed()
+		err := r.each(ctx, file, nil, func(record *dumpfile.Record) error {
 			switch {
 			case record.Expired(now):
 				if !record.Continued {
@@ -193,54 +184,36 @@ func (r *Restorer) distribute(ctx context.Context, file io.ReadSeeker) error {
 			case isForLoader(record):
 				return r.load(record)
 			}
-			hash := fnv.New32a()
-			hash.Write([]byte(record.Name.Key))
-			select {
-			case queues[hash.Sum32()%restoreWorkers] <- record:
-				return nil
-			case <-ctx.Done():
-				return context.Cause(ctx)
-			}
+			return batchers[maphash.String(seed, record.Name.Key)%restoreWorkers].add(ctx, record)
 		})
+		for _, b := range batchers {
+			if err == nil {
+				err = b.flush(ctx)
+			}
+			close(b.full)
+		}
+		return err
 	})
 	return workers.Wait()
 }
 
-// writeBatches writes the records from queue in batches. A batch never contains a key twice, because its writes are
-// unordered.
-func (r *Restorer) writeBatches(ctx context.Context, queue <-chan *dumpfile.Record) error {
-	var batch []*dumpfile.Record
-	names, elements, size := map[dumpfile.Name]bool{}, 0, 0
-	for record := range queue {
-		elements, size = elements+len(record.Elements), size+record.Size
-		if names[record.Name] || len(batch) == httpapi.MaxRestoredKeys || elements > batchElements || size > batchBytes {
-			if err := r.writeBatch(ctx, batch); err != nil {
-				return err
-			}
-			batch, elements, size = nil, len(record.Elements), record.Size
-			clear(names)
+func (r *Restorer) writeBatches(ctx context.Context, batches <-chan []httpapi.RestoredKey) error {
+	for batch := range batches {
+		if err := r.writeBatch(ctx, batch); err != nil {
+			return err
 		}
-		batch, names[record.Name] = append(batch, record), true
 	}
-	return r.writeBatch(ctx, batch)
+	return nil
 }
 
-func (r *Restorer) writeBatch(ctx context.Context, batch []*dumpfile.Record) error {
-	if len(batch) == 0 || ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	var request httpapi.RestoreJSON
+func (r *Restorer) writeBatch(ctx context.Context, batch []httpapi.RestoredKey) error {
 	keys := int64(0)
-	for _, k := range batch {
-		request.Keys = append(request.Keys, httpapi.RestoredKey{
-			DB: uint32(k.Name.DB), Key: []byte(k.Name.Key), Type: k.Type, Value: k.Value, Elements: k.Elements,
-			Continued: k.Continued, Expires: k.Expires,
-		})
-		if !k.Continued {
+	for i := range batch {
+		if !batch[i].Continued {
 			keys++
 		}
 	}
-	body, err := json.Marshal(request)
+	body, err := json.Marshal(httpapi.RestoreJSON{Keys: batch})
 	if err == nil {
 		err = r.API.Write(ctx, http.MethodPost, "/v1/restore", body)
 	}

@@ -60,7 +60,8 @@ func (o Reader) Each(in io.Reader, f func(*Record) error) error {
 	return err
 }
 
-// eachValue calls f for each top-level value, or element of a top-level array, with the line on which it starts.
+// eachValue calls f for each top-level value, or element of a top-level array, with the line on which it starts. The text is valid only
+// during the call.
 func eachValue(in io.Reader, f func(line int, text []byte) error) error {
 	buffered := bufio.NewReaderSize(in, 64<<10)
 	start, _ := buffered.Peek(len("REDIS")) // the decoder gets the error
@@ -100,7 +101,7 @@ func eachValue(in io.Reader, f func(line int, text []byte) error) error {
 			continue
 		}
 		isEmpty = false
-		if err := f(line, text.Clone()); err != nil {
+		if err := f(line, text); err != nil {
 			return err
 		}
 	}
@@ -128,12 +129,12 @@ type lineIndex struct {
 // Read implements io.Reader.
 func (l *lineIndex) Read(p []byte) (int, error) {
 	n, err := l.Reader.Read(p)
-	for i, b := range p[:n] {
-		if b == '\n' {
-			l.newlines = append(l.newlines, l.read+int64(i))
+	for line := range bytes.Lines(p[:n]) {
+		l.read += int64(len(line))
+		if line[len(line)-1] == '\n' {
+			l.newlines = append(l.newlines, l.read-1)
 		}
 	}
-	l.read += int64(n)
 	return n, err
 }
 

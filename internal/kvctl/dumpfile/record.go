@@ -1,9 +1,9 @@
 package dumpfile
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -105,14 +105,16 @@ type line struct {
 	ETag json.RawMessage `json:"etag"`
 }
 
+// strict rejects unknown fields, because a misspelled "expires" or "db" must not be ignored.
+var strict = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true))
+
+// parse does not keep text.
 func parse(number int, text []byte) (*Record, error) {
 	var l line
 	if !utf8.Valid(text) {
 		return nil, notARecord(number, errors.New("it is not valid UTF-8"))
 	}
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields() // a misspelled "expires" or "db" must not be ignored
-	if err := decoder.Decode(&l); err != nil {
+	if err := jsonv2.Unmarshal(text, &l, strict); err != nil {
 		return nil, notARecord(number, plainError(err))
 	}
 	r := &Record{Line: number, Size: len(text), Continued: l.Continued, State: l.Stream, versioned: l.Version != nil}
@@ -214,9 +216,7 @@ func (r *Record) readElements(text json.RawMessage) error {
 	if text == nil {
 		return nil
 	}
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&r.Elements); err != nil {
+	if err := jsonv2.Unmarshal(text, &r.Elements, strict); err != nil {
 		return fmt.Errorf("elements: %w", plainError(err))
 	}
 	if r.Type == "" && len(r.Elements) > 0 {

@@ -46,14 +46,27 @@ func ShellWords(words ...string) string {
 	return strings.Join(quoted, " ")
 }
 
-// JSON returns encoded JSON with \u escapes in place of unsafe characters. It decodes to the same value.
+// JSON returns encoded JSON with \u escapes in place of unsafe characters. It decodes to the same value, and may be encoded itself.
 func JSON(encoded []byte) []byte {
+	if isPlainASCII(encoded) {
+		return encoded
+	}
 	return []byte(replace(string(encoded), func(r rune) string {
 		if high, low := utf16.EncodeRune(r); high != unicode.ReplacementChar {
 			return fmt.Sprintf(`\u%04x\u%04x`, high, low)
 		}
 		return fmt.Sprintf(`\u%04x`, r)
 	}))
+}
+
+// isPlainASCII reports whether text has only printable ASCII and newlines.
+func isPlainASCII(text []byte) bool {
+	for _, b := range text {
+		if (b < ' ' || b > '~') && b != '\n' {
+			return false
+		}
+	}
+	return true
 }
 
 // replace escapes the unsafe characters of s with a function, and invalid bytes as \xNN.

@@ -44,15 +44,29 @@ func (s *service) submit(ctx context.Context, spec *command.Spec, args [][]byte,
 
 // send submits an existing call to the backend.
 func (s *service) send(ctx context.Context, call *command.Call) pendingCall {
-	client := &command.Client{}
-	call.Client = client
-	span := s.traceCommand(ctx, call)
-	if s.awaitUnpaused(ctx, call.Spec) {
-		s.backend.Submit([]*command.Call{call})
-	} else {
+	pending := s.newPendingCall(ctx, call)
+	s.start(ctx, call)
+	return pending
+}
+
+// newPendingCall prepares a call for start. It gets a client of its own, so it is not ordered with other calls.
+func (s *service) newPendingCall(ctx context.Context, call *command.Call) pendingCall {
+	call.Client = &command.Client{}
+	return pendingCall{call: call, client: call.Client, ctx: ctx, span: s.traceCommand(ctx, call)}
+}
+
+// start submits calls of one command together.
+func (s *service) start(ctx context.Context, calls ...*command.Call) {
+	if len(calls) == 0 {
+		return
+	}
+	if s.awaitUnpaused(ctx, calls[0].Spec) {
+		s.backend.Submit(calls)
+		return
+	}
+	for _, call := range calls {
 		call.Fail(command.ClusterDown + " " + pausedMessage)
 	}
-	return pendingCall{call: call, client: client, ctx: ctx, span: span}
 }
 
 const pausedMessage = "the call ended while CLIENT PAUSE delayed it, and was not executed"

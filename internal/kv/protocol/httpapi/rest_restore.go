@@ -12,6 +12,7 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
@@ -42,7 +43,7 @@ type RestoredKey struct {
 	Expires   time.Time `json:"expires,omitzero"`
 }
 
-// restore writes many keys concurrently, so that they share log entries. Each needs the permissions of a PUT of that key.
+// restore writes many keys. Each needs the permissions of a PUT of that key.
 func (h *restHandler) restore(w http.ResponseWriter, r *http.Request) {
 	request, err := idempotencyKey(r.Header)
 	if err != nil {
@@ -61,17 +62,7 @@ func (h *restHandler) restore(w http.ResponseWriter, r *http.Request) {
 		writeError(w, invalid("too many keys (%d): the limit is %d per request", len(body.Keys), MaxRestoredKeys))
 		return
 	}
-	failures := make([]*connect.Error, len(body.Keys))
-	var writes sync.WaitGroup
-	for i := range body.Keys {
-		once := ""
-		if request != "" {
-			once = fmt.Sprintf("%.16x/%d", sha256.Sum256([]byte(request)), i)
-		}
-		writes.Go(func() { failures[i] = h.service.restoreKey(r.Context(), &body.Keys[i], once) })
-	}
-	writes.Wait()
-	for i, err := range failures {
+	for i, err := range h.service.restoreKeys(r.Context(), body.Keys, request) {
 		if k := &body.Keys[i]; err != nil {
 			writeError(w, apiError(err.Code(), detailOf(err), "key %.100q of database %d: %s", k.Key, k.DB, err.Message()))
 			return
@@ -80,33 +71,84 @@ func (h *restHandler) restore(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// restoreKey writes one key. It uses Redis commands for the expiry time, since operations have only a relative one.
-func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *connect.Error {
+// restoreKeys returns the error of each key, or nil. The keys are written concurrently, so that they share log entries.
+func (s *service) restoreKeys(ctx context.Context, keys []RestoredKey, request string) []*connect.Error {
+	failures, pending := make([]*connect.Error, len(keys)), make([]pendingCall, len(keys))
+	sets := make([]*command.Call, 0, len(keys))
+	var others sync.WaitGroup // each takes several steps
+	for i := range keys {
+		k := &keys[i]
+		if k.Type != "" {
+			others.Go(func() { failures[i] = s.restoreTyped(ctx, k, idempotencyKeyOfPart(request, i)) })
+			continue
+		}
+		set, err := s.setCall(ctx, k)
+		if err != nil {
+			failures[i] = err
+			continue
+		}
+		pending[i] = s.newPendingCall(ctx, set)
+		sets = append(sets, set)
+	}
+	s.start(ctx, sets...)
+	for i, p := range pending {
+		if p.call != nil {
+			_, failures[i] = p.wait()
+		}
+	}
+	others.Wait()
+	return failures
+}
+
+// idempotencyKeyOfPart returns "" if the request has no idempotency key.
+func idempotencyKeyOfPart(request string, part int) string {
+	if request == "" {
+		return ""
+	}
+	return fmt.Sprintf("%.16x/%d", sha256.Sum256([]byte(request)), part)
+}
+
+// restoredStorageKey checks the name of a key, and returns its storage key.
+func (s *service) restoredStorageKey(k *RestoredKey) ([]byte, *connect.Error) {
 	if len(k.Key) > MaxValueBytes { // a dump has the keys of Redis clients, to which MaxKeyBytes does not apply
-		return invalid("the key has %d bytes: the limit is %d", len(k.Key), MaxValueBytes)
+		return nil, invalid("the key has %d bytes: the limit is %d", len(k.Key), MaxValueBytes)
 	}
 	if err := checkNotReserved(k.Key); err != nil {
-		return err
+		return nil, err
 	}
-	key, err := s.storageKey(k.DB, k.Key)
+	return s.storageKey(k.DB, k.Key)
+}
+
+// expiryArg returns the key's expiry time for a Redis command. Operations have only a relative one.
+func (k *RestoredKey) expiryArg() string { return strconv.FormatInt(max(k.Expires.UnixMilli(), 1), 10) }
+
+// setCall returns the call that writes a string.
+func (s *service) setCall(ctx context.Context, k *RestoredKey) (*command.Call, *connect.Error) {
+	key, err := s.restoredStorageKey(k)
+	if err != nil {
+		return nil, err
+	}
+	if len(k.Elements) > 0 || k.Continued || len(k.Value) > MaxValueBytes {
+		return nil, invalid("a string must have a value of at most %d bytes and no elements", MaxValueBytes)
+	}
+	if err := s.authorizeCommand(ctx, k.DB, "set", string(k.Key), ""); err != nil {
+		return nil, err
+	}
+	spec, args := redisCommand("set")
+	args = append(args, key, k.Value)
+	if !k.Expires.IsZero() {
+		args = append(args, []byte("PXAT"), []byte(k.expiryArg()))
+	}
+	return newCall(ctx, spec, args, 0), nil
+}
+
+// restoreTyped writes a key that is not a string.
+func (s *service) restoreTyped(ctx context.Context, k *RestoredKey, once string) *connect.Error {
+	key, err := s.restoredStorageKey(k)
 	if err != nil {
 		return err
 	}
-	expires, at := !k.Expires.IsZero(), strconv.FormatInt(max(k.Expires.UnixMilli(), 1), 10)
-	if k.Type == "" {
-		if len(k.Elements) > 0 || k.Continued || len(k.Value) > MaxValueBytes {
-			return invalid("a string must have a value of at most %d bytes and no elements", MaxValueBytes)
-		}
-		if err := s.authorizeCommand(ctx, k.DB, "set", string(k.Key), ""); err != nil {
-			return err
-		}
-		spec, args := redisCommand("set")
-		if args = append(args, key, k.Value); expires {
-			args = append(args, []byte("PXAT"), []byte(at))
-		}
-		_, err = s.submit(ctx, spec, args, 0).wait()
-		return err
-	}
+	expires := !k.Expires.IsZero()
 	if k.Type == valuetype.Of(store.Document).JSONName {
 		return s.restoreDocument(ctx, k, key)
 	}
@@ -129,7 +171,7 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 		return err
 	}
 	if expires {
-		spec, args := redisCommand("pexpireat", string(key), at)
+		spec, args := redisCommand("pexpireat", string(key), k.expiryArg())
 		_, err = s.submit(ctx, spec, args, 0).wait()
 	}
 	return err
