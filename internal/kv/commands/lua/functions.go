@@ -28,7 +28,7 @@ type registration struct {
 }
 
 // Functions returns the functions that a library registers. The text of an error is suitable as a reply to the client. Without
-// countsAll, the limits are those of old log entries; see Env.CountsAll.
+// countsAll, it applies the limits of old log entries; see Env.CountsAll.
 func (m *Machine) Functions(p *Program, countsAll bool) ([]Function, error) {
 	env := &Env{Steps: LoadSteps, CountsAll: countsAll}
 	if countsAll {
