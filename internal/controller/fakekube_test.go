@@ -52,6 +52,8 @@ type fakeKube struct {
 	setsIgnored    bool                 // the StatefulSet controller is behind
 	badImages      map[string]bool      // images that cannot be pulled
 	quota          string               // if set, pod creation fails with this message
+	backsOff       bool                 // after such a failure, the StatefulSet controller waits for a change of the StatefulSet
+	failedVersion  string               // of the StatefulSet, at that failure
 	restarts       []string             // pods that were stopped, in order
 	maxNotReady    int                  // peak number of unready pods while watching is set
 	deadMachine    map[string]bool      // pods whose kubelet is gone
@@ -282,7 +284,11 @@ func (k *fakeKube) createPod(ctx context.Context, sts *appsv1.StatefulSet, ordin
 			return err
 		}
 	}
+	if k.backsOff && k.failedVersion == sts.ResourceVersion {
+		return nil
+	}
 	if k.quota != "" {
+		k.failedVersion = sts.ResourceVersion
 		return k.recordFailedCreate(ctx, sts, ordinal)
 	}
 	pod := &corev1.Pod{

@@ -221,6 +221,23 @@ func TestLifecycle(t *testing.T) {
 		b.waitConverged(ctx)
 	})
 
+	t.Run("gets its pods although Kubernetes has backed off", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.kube.set(func(k *fakeKube) { k.quota, k.backsOff = "exceeded quota: team, requested: cpu=1", true })
+		b.create(ctx, "")
+		degraded := func() string {
+			b.clockOffset.Add(int64(podGrace))
+			if c := meta.FindStatusCondition(b.get(ctx).Status.Conditions, v1alpha1.ConditionDegraded); c != nil {
+				return c.Message
+			}
+			return ""
+		}
+		b.Eventually(degraded).WithPolling(time.Second).Should(ContainSubstring("exceeded quota"))
+		b.kube.set(func(k *fakeKube) { k.quota = "" })
+		b.Eventually(degraded).WithPolling(time.Second).ShouldNot(ContainSubstring("has not created"))
+		b.waitConverged(ctx)
+	})
+
 	t.Run("takes back a scale-out that a quota refuses", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
 		b.create(ctx, "")

@@ -3,16 +3,22 @@ package kvcluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/health"
 )
+
+// annotationPodsRetried on a StatefulSet holds the time of the last retryPods.
+const annotationPodsRetried = "ringkv.dev/pods-retried-at"
 
 // podEvent caches the StatefulSet controller's reason for failing to create a pod.
 type podEvent struct {
@@ -20,9 +26,9 @@ type podEvent struct {
 	text string
 }
 
-// explainMissingPods reports why pods are not being created. Kubernetes rejects pods because of a quota, a LimitRange
-// or a missing priority class, and reports this only in events on the StatefulSet.
-func (r *Reconciler) explainMissingPods(ctx context.Context, s *scope) error {
+// handleMissingPods reports why pods are not being created, and has Kubernetes try again. It rejects pods because of a quota, a LimitRange,
+// a missing priority class or a claim that is being deleted, and reports this only in events on the StatefulSet.
+func (r *Reconciler) handleMissingPods(ctx context.Context, s *scope) error {
 	runner, now := r.runners.getOrStart(s.kvc), r.Clock()
 	var missing []string
 	for n := range s.liveReplicas() {
@@ -37,10 +43,23 @@ func (r *Reconciler) explainMissingPods(ctx context.Context, s *scope) error {
 	if now.Sub(runner.podFailure.at) >= podGrace {
 		runner.podFailure.at = now
 		runner.podFailure.text, err = r.podCreateFailure(ctx, s, missing)
+		err = errors.Join(err, r.retryPods(ctx, s.statefulSet, now))
 	}
 	why := cmp.Or(runner.podFailure.text, "no event gives a reason, see kubectl describe statefulset "+objects.StatefulSetName(s.kvc.Name))
 	s.refuse(health.PodsRefused, fmt.Sprintf("Kubernetes has not created %s: %s", joinLimited(missing), why))
 	return err
+}
+
+// retryPods makes the StatefulSet controller try again now, as it does after any change of the StatefulSet. It watches neither claims
+// nor quotas, and its delay after a failure doubles up to 1,000 seconds, so an outage would last long after its cause is gone.
+func (r *Reconciler) retryPods(ctx context.Context, set *appsv1.StatefulSet, now time.Time) error {
+	changed := set.DeepCopy()
+	metav1.SetMetaDataAnnotation(&changed.ObjectMeta, annotationPodsRetried, now.UTC().Format(time.RFC3339))
+	err := r.Patch(ctx, changed, client.MergeFrom(set))
+	if client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("make StatefulSet %s create its missing pods: %w", set.Name, err)
+	}
+	return nil
 }
 
 // podCreateFailure returns the error from the newest FailedCreate event for any of the pods. It bypasses the cache,

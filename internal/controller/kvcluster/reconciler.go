@@ -126,7 +126,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 	// Act. A failing phase does not stop the others: it leaves the state they depend on unchanged.
 	var failures []error
 	for _, p := range []phase{
-		r.explainMissingPods,
+		r.handleMissingPods,
 		r.holdClaims,            // of the members, against deletion
 		r.declareOrigin,         // whether the volumes are a copy
 		r.markBeforeShrinking,   // volumes of departed nodes
