@@ -110,7 +110,8 @@ func (r *lineRunner) runRedis(ctx context.Context, words []string) error {
 	answer, isServerError := errors.AsType[respclient.ServerError](err)
 	if isServerError && strings.HasPrefix(string(answer), "ERR unknown command") && !strings.Contains(string(answer), "does not support") {
 		r.commands.SuggestionsMinimumDistance = 2
-		if similar := r.commands.SuggestionsFor(words[0]); len(similar) > 0 {
+		similar := r.commands.SuggestionsFor(words[0])
+		if len(similar) > 0 {
 			return fmt.Errorf("unknown command %q: did you mean %s?", words[0], strings.Join(similar, " or "))
 		}
 		return fmt.Errorf("unknown command %q: it is neither a shell command nor a Redis command; help lists the shell commands", words[0])
