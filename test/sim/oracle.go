@@ -211,6 +211,9 @@ func (o *oracle) inspectProcess(p *process) {
 			v = &replicaCursor{}
 			o.seen[r] = v
 		}
+		if o.w.config.Resends {
+			r.State().View(o.w.resends.recordLocks)
+		}
 		o.checkEntries(p, r, v, s.AppliedIndex)
 		o.checkState(p, r, v)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -26,8 +27,12 @@ type resendLoad struct {
 	troubledAt []int64
 	// lockedAfter has a lower bound for the time of the latest lock of each transaction.
 	lockedAfter map[string]int64
+	seenLocks   map[heldLock]bool
 	result      ResendResult
 }
+
+// heldLock is a transaction's lock on one key.
+type heldLock struct{ txn, key string }
 
 // ResendResult counts what the clients of Config.Resends have met.
 type ResendResult struct {
@@ -43,8 +48,9 @@ type attemptedWrite struct {
 	outcome outcome
 	reply   string
 	sentAt  int64
-	// leftAt is when the client hung up, or 0. nodeSurvived is set if its node still ran withdrawalTime later.
+	// leftAt is when the client hung up, or 0. nodeSurvived is set if its node still ran at withdrawnBy.
 	leftAt       int64
+	withdrawnBy  int64
 	nodeSurvived bool
 	// proposedAfter is a lower bound for the time at which the write was proposed, or its commit began.
 	proposedAfter int64
@@ -63,6 +69,8 @@ const (
 	maxResends = 3
 	// withdrawalTime is how long a node may take to withdraw a write from another one.
 	withdrawalTime = 50 * time.Millisecond
+	// throttledDelay is added beside a throttled node. Both searches of the client's node can wait for a slice, and so can the other node.
+	throttledDelay = 3 * cpuPeriod
 	// incrementScript discovers its second key.
 	incrementScript = "redis.call('ZINCRBY', ARGV[3], ARGV[1], ARGV[2]) return redis.call('ZINCRBY', KEYS[1], ARGV[1], ARGV[2])"
 )
@@ -148,7 +156,8 @@ func (l *resendLoad) record(a *attemptedWrite, r exchangeResult, i int) {
 		a.outcome = rejected
 	case i >= len(r.replies):
 		a.leftAt = l.w.now
-		l.w.after(withdrawalTime, nil, func() { a.nodeSurvived = !r.node.dead && !r.node.m.fs.Stopped() })
+		a.withdrawnBy = a.leftAt + int64(withdrawalTime)
+		l.w.after(withdrawalTime, nil, func() { l.awaitWithdrawal(a, r.node) })
 	case r.replies[i].Err() == nil:
 		a.outcome = answered
 	default:
@@ -157,6 +166,18 @@ func (l *resendLoad) record(a *attemptedWrite, r exchangeResult, i int) {
 			a.outcome = unknown
 		}
 	}
+}
+
+// awaitWithdrawal extends the time for a withdrawal if a node has had to wait for its CPU, and then notes whether p has survived.
+func (l *resendLoad) awaitWithdrawal(a *attemptedWrite, p *process) {
+	note := func() { a.nodeSurvived = !p.dead && !p.m.fs.Stopped() }
+	wasThrottled := func(m *machine) bool { return m.throttledUntil+int64(cpuPeriod) > a.leftAt }
+	if !slices.ContainsFunc(l.w.machines, wasThrottled) {
+		note()
+		return
+	}
+	a.withdrawnBy += int64(throttledDelay)
+	l.w.after(throttledDelay, nil, note)
 }
 
 // swap keeps swapping database 1, in which a third of the requests run, with database 2.
@@ -206,16 +227,26 @@ func (l *resendLoad) watchLinks() {
 	w.after(inspectInterval, nil, l.watchLinks)
 }
 
+// recordLocks notes the locks that are new since the last inspection. The log would show them too late: a leader grants a lock at once, but
+// reports its applied index only after the sync that follows.
+func (l *resendLoad) recordLocks(st *store.Store) {
+	for key, encoded := range st.AllMetadata(store.Transactions) {
+		lock, ok := command.ParseLock(encoded)
+		held := heldLock{string(lock.ID), key}
+		if ok && !l.seenLocks[held] {
+			l.seenLocks[held] = true
+			l.lockedAfter[held.txn] = l.w.now - int64(inspectInterval)
+		}
+	}
+}
+
 // recordCommand looks for writes in a logged command. committed is set for a step of a transaction that takes effect.
 func (l *resendLoad) recordCommand(args [][]byte, committed bool, batchTime int64) {
 	proposedAfter := l.w.now - (l.w.maxWallMillis()-batchTime+1)*int64(time.Millisecond)
 	switch step := catalog.Commands.Lookup(args[0]).Step; {
 	case strings.HasPrefix(string(args[0]), "ringkv.copy"): // the log of a partition that is being merged
 		return
-	case step == command.StepLock:
-		l.lockedAfter[string(args[1])] = l.w.now - int64(inspectInterval)
-		return
-	case step == command.StepFinish, step != 0 && !committed:
+	case step == command.StepLock, step == command.StepFinish, step != 0 && !committed:
 		return
 	case step != 0: // the commit begins once the last lock has been granted, and is then past withdrawing
 		proposedAfter = min(proposedAfter, cmp.Or(l.lockedAfter[string(args[1])], proposedAfter))
@@ -273,7 +304,7 @@ func (l *resendLoad) check() {
 		case !l.couldBeWithdrawn(a):
 		case !ran:
 			l.result.Withdrawn++
-		case a.proposedAfter > a.leftAt+int64(withdrawalTime):
+		case a.proposedAfter > a.withdrawnBy:
 			l.w.fail("a write was proposed at %v, after its client had left: %v", time.Duration(a.proposedAfter), a)
 		}
 		l.result.Abandoned++
@@ -283,5 +314,5 @@ func (l *resendLoad) check() {
 // couldBeWithdrawn reports whether the node of an abandoned write could reach all others until it had time to withdraw the write.
 func (l *resendLoad) couldBeWithdrawn(a *attemptedWrite) bool {
 	next, _ := slices.BinarySearch(l.troubledAt, a.sentAt-int64(inspectInterval))
-	return a.nodeSurvived && (next == len(l.troubledAt) || l.troubledAt[next] > a.leftAt+int64(withdrawalTime))
+	return a.nodeSurvived && (next == len(l.troubledAt) || l.troubledAt[next] > a.withdrawnBy)
 }

@@ -53,7 +53,7 @@ func newWorld(c Config, e *engine, name string) *world {
 	w.users = &users{w: w, deletedAt: map[string]int64{}, connectedSince: map[string]int64{}}
 	w.blocking = &blockingLoad{w: w, queues: newQueues()}
 	w.mixed = &mixedLoad{w: w}
-	w.resends = &resendLoad{w: w, lockedAfter: map[string]int64{}}
+	w.resends = &resendLoad{w: w, lockedAfter: map[string]int64{}, seenLocks: map[heldLock]bool{}}
 	w.store = &recordStore{record: &coordinator.Record{}}
 	w.layouts = &layouts{w: w, applied: map[uint32]int{}, writtenAt: map[string]int64{}}
 	return w
