@@ -97,6 +97,8 @@ type Row struct {
 	Values []Value
 	// All is the whole document. It is read only if Plan.LoadsAll.
 	All []Field
+	// Others is the number of further documents with the same Values that the row stands for. It must be 0 unless Plan.OnlyCounts.
+	Others int64
 }
 
 // Result is the output of a pipeline.

@@ -68,6 +68,7 @@ func (a *Partial) Add(r *Row) error {
 	}
 	current := &a.first.current
 	current.rank, current.key = r.Rank, String(r.Key).Text()
+	current.others = r.Others
 	for i, slot := range a.plan.inputSlots {
 		current.values[slot] = r.Values[i]
 	}

@@ -27,6 +27,12 @@ func (p *Plan) Inputs() []Input { return p.inputs }
 // LoadsAll reports whether the caller must supply Row.All. That takes a LOAD *, and no GROUPBY that would discard the fields.
 func (p *Plan) LoadsAll() bool { return p.loadsAll }
 
+// OnlyCounts reports whether the documents are first grouped with no reducer but COUNT, so that their keys and order do not matter.
+func (p *Plan) OnlyCounts() bool {
+	g := p.stages[0].grouping
+	return g != nil && !slices.ContainsFunc(g.reducers, func(r reducer) bool { return r.function.takesProperty })
+}
+
 // layout names the slots of a row.
 type layout struct {
 	slots map[string]int

@@ -15,6 +15,7 @@ type record struct {
 	key    string
 	values []Value // by slot
 	all    []Field
+	others int64 // see Row.Others
 }
 
 // clone returns a record that shares no memory with r.

@@ -85,8 +85,8 @@ func (f *reducerFunction) usage() error {
 // counter is COUNT.
 type counter struct{ rows int64 }
 
-func (c *counter) add(*record) int64 {
-	c.rows++
+func (c *counter) add(r *record) int64 {
+	c.rows += 1 + r.others
 	return 0
 }
 

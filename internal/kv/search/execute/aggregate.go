@@ -1,9 +1,13 @@
 package execute
 
 import (
+	"iter"
+
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/search/aggregate"
+	"github.com/ringkv/ringkv/internal/kv/search/index"
 	"github.com/ringkv/ringkv/internal/kv/search/query"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kv/search/wire"
 )
 
@@ -23,6 +27,7 @@ func (p *pipeline) add(rows []row) error {
 	for i := range rows {
 		_, in.Key = ring.ParseStoredKey(rows[i].Key)
 		in.Rank, in.Values, in.All = -rows[i].Score, in.Values[:0], in.All[:0]
+		in.Others = int64(rows[i].Others)
 		if p.request.Nearest != nil {
 			in.Rank = rows[i].Distance
 		}
@@ -45,9 +50,13 @@ func (p *pipeline) add(rows []row) error {
 
 // aggregate returns what the first stage makes of the partition's matches.
 func (r *run) aggregate() ([]byte, error) {
+	hits, err := r.hitsToAggregate()
+	if err != nil {
+		return nil, err
+	}
 	p, held := newPipeline(r.Request), 0
 	content := contents{onGrowth: func(size int) error { return r.view.Hold(held + size) }}
-	err := inBatches(r.matches.All(), func(batch []row) error {
+	err = inBatches(hits, func(batch []row) error {
 		content.chunk.Buf, content.size = content.chunk.Buf[:0], 0
 		if err := r.fill(batch, &content); err != nil {
 			return err
@@ -62,6 +71,24 @@ func (r *run) aggregate() ([]byte, error) {
 		return nil, err
 	}
 	return p.AppendTo(nil), nil
+}
+
+// hitsToAggregate returns the matches. If the pipeline only counts them by values that the index has, it gets equal ones as one row.
+func (r *run) hitsToAggregate() (iter.Seq[index.Hit], error) {
+	if !r.Plan.OnlyCounts() {
+		return r.matches.All(), nil
+	}
+	fields := make([]*schema.Field, len(r.Outputs))
+	for i := range r.Outputs {
+		o := &r.Outputs[i]
+		f := o.Selector.Field
+		isField := f != nil && !o.IsKey && !o.IsScore && o.Distance == nil
+		if !isField || (!hasShape(f) && !r.isKnown(o, nil)) {
+			return r.matches.All(), nil
+		}
+		fields[i] = f
+	}
+	return r.matches.Tally(fields)
 }
 
 func (j *Job) mergeAggregation(parts [][]byte, maxBytes int64) (*Result, error) {

@@ -2,10 +2,12 @@ package execute_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
 
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
 )
@@ -113,6 +115,53 @@ func TestPlainNumbersAreAggregatedWithoutReadingDocuments(t *testing.T) {
 	require.Zero(t, c.volume.Reads.Load())
 	c.aggregate("*", "LOAD", "*")
 	require.NotZero(t, c.volume.Reads.Load())
+}
+
+func TestTagsAreAggregatedWithoutReadingDocuments(t *testing.T) {
+	padding := "|padding|" + strings.Repeat("x", 100)
+	c := filled(t, "i SCHEMA t TAG", "t|New York"+padding, "t|new york"+padding, "t|IN_PROGRESS,Москва"+padding, "other|1"+padding)
+	for _, p := range c.partitions {
+		c.spill(p)
+	}
+	c.expectRows(map[string]string{
+		"GROUPBY 1 @t REDUCE COUNT 0 AS n": "t=[IN_PROGRESS,Москва] n=[1]; t=[New York] n=[1]; t=[new york] n=[1]; t=[] n=[1]",
+	})
+	c.expectTypedRows(map[string]string{"GROUPBY 0 REDUCE TOLIST 1 @t": "IN_PROGRESS,New York,new york,Москва"})
+	require.Zero(t, c.volume.Reads.Load())
+}
+
+// TestGroupsFromTheIndexAgreeWithTheStore compares a tag field with another name for it, which has to be read from the store.
+func TestGroupsFromTheIndexAgreeWithTheStore(t *testing.T) {
+	parts := []string{"a", "A", "bc", "Bc", "BC", "1", "_", " ", ",", "X", "ß", "ẞ", "ς", "Σ", "İ", "ı", "K", "Ж", "\xff", "true", "aBaBaBa"}
+	texts := rapid.Map(rapid.SliceOfN(rapid.SampledFrom(parts), 0, 4), func(chosen []string) string { return strings.Join(chosen, "") })
+	options := []string{"", " CASESENSITIVE", " SEPARATOR X", " SEPARATOR ,", " INDEXEMPTY INDEXMISSING", " SORTABLE UNF"}
+	rapid.Check(t, func(rt *rapid.T) {
+		option := rapid.SampledFrom(options).Draw(rt, "option")
+		definition := "i SCHEMA t TAG" + option + " t AS stored TEXT NOINDEX n NUMERIC"
+		values := rapid.SliceOfN(texts, 1, 5).Draw(rt, "values")
+		documents := []string{"n|1"}
+		for _, v := range values {
+			documents = append(documents, "t|"+v+"|n|1", "t|"+strings.ToUpper(v)+"|n|2")
+		}
+		if rapid.Bool().Draw(rt, "json") {
+			definition = "i ON JSON SCHEMA $.t AS t TAG" + strings.TrimSuffix(option, " SORTABLE UNF") + " $.n AS n NUMERIC"
+			documents = []string{`{}`, `{"t":null,"n":[]}`, `{"t":true,"n":1}`, `{"t":"true","n":[1]}`, `{"t":[]}`}
+			for _, v := range values {
+				v = strings.ToValidUTF8(v, "")
+				documents = append(documents, `{"t":"`+v+`","n":1}`, `{"t":["`+v+`"],"n":2}`)
+			}
+		}
+		c := filled(t, definition, slices.Repeat(documents, rapid.SampledFrom([]int{1, 40}).Draw(rt, "copies"))...)
+		stored := "$.t"
+		if c.definition.IsOfHashes() {
+			stored = "@stored"
+		}
+		for _, keys := range []string{"1 @t", "2 @t @n"} {
+			const sizes = " REDUCE COUNT 0 AS size"
+			want := c.aggregate(strings.Fields("* LOAD 3 " + stored + " AS t GROUPBY " + keys + sizes)...)
+			require.Equal(rt, want, c.aggregate(strings.Fields("* GROUPBY "+keys+sizes)...))
+		}
+	})
 }
 
 func TestTypedGroupsTakeEveryValue(t *testing.T) {

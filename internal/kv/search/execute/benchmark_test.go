@@ -66,6 +66,7 @@ func BenchmarkQuery(b *testing.B) {
 			}},
 			{"all", execute.Search, func() []string { return []string{"*"} }},
 			{"sorted", execute.Search, func() []string { return []string{"@status:{s1}", "SORTBY", "total", "DESC"} }},
+			{"counted", execute.Aggregate, func() []string { return []string{"*", "GROUPBY", "1", "@status", "REDUCE", "COUNT", "0"} }},
 			{"grouped", execute.Aggregate, func() []string { return []string{"*", "GROUPBY", "1", "@status", "REDUCE", "SUM", "1", "@total"} }},
 		} {
 			b.Run(strconv.Itoa(count)+"/"+q.name, func(b *testing.B) {

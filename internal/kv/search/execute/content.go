@@ -21,6 +21,7 @@ type run struct {
 	matches *index.Matches
 	numbers []float64      // for index.Measure
 	list    []record.Value // for values
+	tags    []byte         // for value
 }
 
 func (r *run) match(encodedStatistics []byte) (err error) {
@@ -85,12 +86,14 @@ func (r *run) isKnown(o *query.Output, of *row) bool {
 		return false
 	case o.IsSortValue && o.Values == aggregate.OneValue:
 		return true
-	case f.Type == schema.Numeric:
-		return !of.IsList(f)
+	case hasShape(f):
+		return !of.IsOpaque(f)
 	default:
 		return f.Sortable && f.KeepsCase && r.Definition.IsOfHashes()
 	}
 }
+
+func hasShape(f *schema.Field) bool { return f.Type == schema.Numeric || index.HasSpelling(f) }
 
 func (r *run) needsRecords(rows []row) bool {
 	for i := range rows {
@@ -185,7 +188,7 @@ func (r *run) writeOutput(w *wire.Writer, o *query.Output, of *row, rec *record.
 	return err
 }
 
-// value returns an output of a row. rec may be nil if the output is known.
+// value returns an output of a row, which is valid until the next call. rec may be nil if the output is known.
 func (r *run) value(o *query.Output, of *row, rec *record.Record) (record.Value, error) {
 	switch f := o.Selector.Field; {
 	case o.IsKey:
@@ -199,6 +202,11 @@ func (r *run) value(o *query.Output, of *row, rec *record.Record) (record.Value,
 		}
 	case !r.isKnown(o, of):
 		return rec.Get(&o.Selector)
+	case index.HasSpelling(f):
+		r.tags = of.AppendTags(r.tags[:0], f)
+		if len(r.tags) > 0 {
+			return record.Value{Kind: record.String, Text: r.tags}, nil
+		}
 	default:
 		if term, ok := of.SortValue(f); ok && f.Type == schema.Numeric {
 			return record.Value{Kind: record.Number, Number: index.DecodeNumber(term)}, nil

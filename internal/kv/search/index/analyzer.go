@@ -27,7 +27,7 @@ func buildColumns(d *schema.Definition, entries [][]byte) []*column {
 	columns := make([]*column, len(a.builders))
 	for n, b := range a.builders {
 		if columns[n] = emptyColumn; b != nil {
-			columns[n] = b.finish(isTextColumn(d, n))
+			columns[n] = b.finish(kindOfColumn(d, n))
 		}
 	}
 	return columns
@@ -68,15 +68,12 @@ func (a *analyzer) addEmpty(f *schema.Field) {
 
 func (a *analyzer) addTags(f *schema.Field, value []byte) {
 	for tag := range record.Tags(f, value) {
-		switch {
-		case len(tag) == 0:
+		if len(tag) == 0 {
 			a.addEmpty(f)
-		case f.CaseSensitive:
-			a.add(fieldColumn(f), tag)
-		default:
-			a.term = text.AppendLower(a.term[:0], tag)
-			a.add(fieldColumn(f), a.term)
+			continue
 		}
+		a.term = appendTag(a.term[:0], f, tag)
+		a.add(fieldColumn(f), a.term)
 	}
 }
 

@@ -128,7 +128,7 @@ func (b *columnBuilder) slot(term []byte) *uint32 {
 	}
 }
 
-func (b *columnBuilder) finish(isText bool) *column {
+func (b *columnBuilder) finish(kind columnKind) *column {
 	terms, numbers := b.terms.sortedBy(&b.terms)
 	for i, term := range b.values {
 		b.values[i] = numbers[term]
@@ -136,5 +136,5 @@ func (b *columnBuilder) finish(isText bool) *column {
 	for doc := 1; doc < len(b.counts); doc++ {
 		b.counts[doc] += b.counts[doc-1]
 	}
-	return newColumn(terms, b.counts, b.values, isText)
+	return newColumn(terms, b.counts, b.values, kind)
 }

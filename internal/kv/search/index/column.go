@@ -26,14 +26,25 @@ type column struct {
 
 var emptyColumn = &column{}
 
+// columnKind tells which parts of a column queries need.
+type columnKind int
+
+const (
+	forwardColumn  columnKind = iota // only the terms of each document
+	invertedColumn                   // postings too
+	textColumn                       // frequencies and stems too
+)
+
 // newColumn returns the column in which document d has the terms values[starts[d]:starts[d+1]].
-func newColumn(terms dictionary, starts, values []uint32, isText bool) *column {
+func newColumn(terms dictionary, starts, values []uint32, kind columnKind) *column {
 	if len(values) == 0 {
 		return emptyColumn
 	}
 	c := &column{terms: terms, values: packInts(values), valueStarts: packInts(starts), valueCount: len(values)}
-	c.invert(starts, values, isText)
-	if isText {
+	if kind != forwardColumn {
+		c.invert(starts, values, kind == textColumn)
+	}
+	if kind == textColumn {
 		c.indexStems()
 	}
 	return c

@@ -43,8 +43,9 @@ func sortColumn(f *schema.Field) int {
 	return fieldColumn(f) + 1
 }
 
-// listColumn returns the column that has a term if a numeric field is an array or has several matches.
-func listColumn(f *schema.Field) int { return fieldColumn(f) + 1 }
+// shapeColumn returns the column that has a term if the terms of a field differ from its stored value. That is markOpaque for an array or
+// several matches. Only numeric fields have one, and those for which HasSpelling is true.
+func shapeColumn(f *schema.Field) int { return fieldColumn(f) + 1 }
 
 func columnCount(d *schema.Definition) int { return firstFieldColumn + 2*len(d.Fields) }
 
@@ -56,9 +57,15 @@ func fieldOf(d *schema.Definition, column int) *schema.Field {
 	return nil
 }
 
-func isTextColumn(d *schema.Definition, column int) bool {
+func kindOfColumn(d *schema.Definition, column int) columnKind {
 	f := fieldOf(d, column)
-	return f != nil && f.Type == schema.Text
+	switch {
+	case f == nil && column >= firstFieldColumn:
+		return forwardColumn
+	case f != nil && f.Type == schema.Text:
+		return textColumn
+	}
+	return invertedColumn
 }
 
 // HasSortValue reports whether the index holds what Hit.SortValue returns for a field.
@@ -68,7 +75,10 @@ func HasSortValue(f *schema.Field) bool { return f.Type == schema.Numeric || f.S
 const (
 	markMissing = 'm'
 	markEmpty   = 'e'
-	markList    = 'l' // in a listColumn
+
+	// These are in a shapeColumn.
+	markOpaque   = 'o'
+	markCapitals = 'c'
 )
 
 func appendMark(dst []byte, mark byte, f *schema.Field) []byte {
@@ -107,6 +117,7 @@ type extractor struct {
 	record  record.Record
 	entry   wire.Writer
 	term    []byte
+	shape   []byte // the term of the current field for its shapeColumn, if it needs one
 	numbers []float64
 }
 
@@ -159,6 +170,7 @@ func (e *extractor) isFull() bool { return len(e.entry.Buf) > e.maxBytes }
 
 func (e *extractor) addField(f *schema.Field) (err error) {
 	count, isList := 0, false
+	e.shape = e.shape[:0]
 	if f.Type == schema.Vector {
 		err = e.record.EachVector(f, &e.numbers, func(v []float64) {
 			count++
@@ -172,8 +184,11 @@ func (e *extractor) addField(f *schema.Field) (err error) {
 			return e.addValue(f, v, count == 1)
 		})
 	}
-	if isList && f.Type == schema.Numeric {
-		e.addBuilt(listColumn(f), append(e.term[:0], markList))
+	if isList && (f.Type == schema.Numeric || HasSpelling(f)) {
+		e.shape = append(e.shape[:0], markOpaque)
+	}
+	if len(e.shape) > 0 {
+		e.add(shapeColumn(f), e.shape)
 	}
 	if count == 0 && f.IndexMissing {
 		e.addBuilt(markColumn, appendMark(e.term[:0], markMissing, f))
@@ -191,6 +206,9 @@ func (e *extractor) addValue(f *schema.Field, v record.Value, isFirst bool) erro
 	if isFirst && f.Sortable && f.Type != schema.Numeric {
 		e.addBuilt(sortColumn(f), AppendSortText(e.term[:0], f, v.Text))
 	}
+	if isFirst && HasSpelling(f) {
+		e.spell(f, v.Text)
+	}
 	switch {
 	case f.Type == schema.Numeric:
 		e.addNumber(fieldColumn(f), v.Number)
@@ -205,6 +223,16 @@ func (e *extractor) addValue(f *schema.Field, v record.Value, isFirst bool) erro
 		e.add(fieldColumn(f), v.Text)
 	}
 	return nil
+}
+
+// spell sets the shape of a tag field. A JSON boolean is indexed as its text, but an aggregation sees a number.
+func (e *extractor) spell(f *schema.Field, value []byte) {
+	mayBeBoolean := string(value) == "true" || string(value) == "false"
+	if mayBeBoolean && !e.definition.IsOfHashes() {
+		e.shape = append(e.shape, markOpaque)
+	} else {
+		e.shape = appendSpelling(e.shape, f, value)
+	}
 }
 
 // AppendSortText appends the form in which a string of a field is sorted.

@@ -65,9 +65,11 @@ type Hit struct {
 	Key []byte
 	// Score is set after Matches.Score, and Distance by Matches.Nearest.
 	Score, Distance float64
+	// Others is set by Matches.Tally. It is the number of further matches that the hit stands for.
+	Others uint32
 
-	segment *segment
 	doc     uint32
+	segment *segment
 }
 
 // hit returns a document, which is the i-th of the part's matches.
@@ -90,10 +92,12 @@ func (h Hit) SortValue(f *schema.Field) ([]byte, bool) {
 	return c.terms.at(term), true
 }
 
-// IsList reports whether a numeric field is an array or has several matches. Otherwise SortValue is all that the document has for it.
-func (h Hit) IsList(f *schema.Field) bool {
-	_, isList := h.segment.columns[listColumn(f)].first(h.doc)
-	return isList
+// IsOpaque reports whether only the store has the whole value of a field that is numeric or for which HasSpelling is true. Otherwise
+// SortValue or AppendTags returns it.
+func (h Hit) IsOpaque(f *schema.Field) bool {
+	c := h.segment.columns[shapeColumn(f)]
+	term, ok := c.first(h.doc)
+	return ok && c.terms.at(term)[0] == markOpaque
 }
 
 // each calls visit with every match and its place among them, until that returns false.

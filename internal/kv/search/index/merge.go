@@ -64,7 +64,7 @@ func (g *merge) run(d *schema.Definition) *segment {
 	}
 	columns := make([]*column, columnCount(d))
 	for n := range columns {
-		columns[n] = g.mergeColumn(n, isTextColumn(d, n))
+		columns[n] = g.mergeColumn(n, kindOfColumn(d, n))
 	}
 	return newSegment(keys, fingerprints, columns)
 }
@@ -90,7 +90,7 @@ func (g *merge) mergeKeys() dictionary {
 	return keys
 }
 
-func (g *merge) mergeColumn(n int, isText bool) *column {
+func (g *merge) mergeColumn(n int, kind columnKind) *column {
 	dictionaries, numbers, count := make([]*dictionary, len(g.inputs)), make([][]uint32, len(g.inputs)), 0
 	for i, in := range g.inputs {
 		c := in.columns[n]
@@ -108,19 +108,23 @@ func (g *merge) mergeColumn(n int, isText bool) *column {
 		}
 		starts = append(starts, uint32(len(values)))
 	}
-	return newColumn(terms, starts, values, isText)
+	return newColumn(terms, starts, values, kind)
 }
 
 // unusedTerms returns an element for each term of a column, which is dropped if all its documents are.
 func unusedTerms(c *column, docs []uint32) []uint32 {
-	numbers := make([]uint32, c.terms.len)
-	for term := range c.terms.len {
-		p := c.postingsOf(only(term))
-		for p.first < p.end && docs[c.postings.at(p.first)] == dropped {
-			p.first++
+	numbers := slices.Repeat([]uint32{dropped}, int(c.terms.len))
+	unused := len(numbers)
+	for doc := 0; doc < len(docs) && unused > 0; doc++ {
+		if docs[doc] == dropped {
+			continue
 		}
-		if p.first == p.end {
-			numbers[term] = dropped
+		for own := c.valuesOf(uint32(doc)); own.first < own.end; own.first++ {
+			term := c.values.at(own.first)
+			if numbers[term] == dropped {
+				numbers[term] = 0
+				unused--
+			}
 		}
 	}
 	return numbers

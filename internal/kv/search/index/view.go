@@ -231,6 +231,9 @@ func (v *View) fetch(keys [][]byte, visit func(i int, st *store.Store, it store.
 		batch := keys[first:min(first+fetchKeys, len(keys))]
 		err := v.Interrupt()
 		read := func(st *store.Store) {
+			for some := range slices.Chunk(batch, store.MaxPrefetch) {
+				st.Prefetch(some)
+			}
 			if err = nil; v.frozen == nil && !v.isCurrent(st, batch) {
 				err = errChanged
 			}
