@@ -81,12 +81,18 @@ func expOf(x doubleDouble) (r doubleDouble, n int) {
 	return one.add(t), int(k)
 }
 
+// nearOne returns a positive, finite number as m * 2^e, with m between the square roots of 1/2 and 2.
+func nearOne(f float64) (m float64, e int) {
+	m, e = math.Frexp(f)
+	if m < math.Sqrt2/2 {
+		return m * 2, e - 1
+	}
+	return m, e
+}
+
 // logOf returns the natural logarithm of a positive, finite number.
 func logOf(f float64) doubleDouble {
-	m, e := math.Frexp(f)
-	if m < math.Sqrt2/2 {
-		m, e = m*2, e-1
-	}
+	m, e := nearOne(f)
 	// log m = 2 (s + s^3/3 + s^5/5 ...), with s = (m-1)/(m+1)
 	s := twoSum(m, -1).div(twoSum(m, 1))
 	square := s.mul(s)
@@ -106,7 +112,10 @@ func exp(x float64) float64 {
 	case x < -746:
 		return 0
 	}
-	r, n := expOf(doubleDouble{x, 0})
+	r, n := estimateExp(doubleDouble{x, 0})
+	if _, ok := r.rounded(estimateError); !ok {
+		r, n = expOf(doubleDouble{x, 0})
+	}
 	return math.Ldexp(r.high, n)
 }
 
@@ -114,12 +123,18 @@ func log(x float64) float64 {
 	if special, ok := logSpecial(x); ok {
 		return special
 	}
+	if result, ok := estimateLog(x).rounded(estimateError); ok {
+		return result
+	}
 	return logOf(x).high
 }
 
 func log10(x float64) float64 {
 	if special, ok := logSpecial(x); ok {
 		return special
+	}
+	if result, ok := estimateLog(x).div(ln10).rounded(estimateError); ok {
+		return result
 	}
 	return logOf(x).div(ln10).high
 }
@@ -150,19 +165,29 @@ func pow(x, y float64) float64 {
 		}
 		negative = math.Mod(y, 2) != 0
 	}
-	e := logOf(math.Abs(x)).mul(doubleDouble{y, 0})
-	result := 0.0
+	if negative {
+		return -positivePower(-x, y)
+	}
+	return positivePower(math.Abs(x), y)
+}
+
+func positivePower(x, y float64) float64 {
+	e := estimateLog(x).mul(doubleDouble{y, 0})
+	if math.Abs(e.high) < 700 {
+		r, n := estimateExp(e)
+		if result, ok := r.rounded(estimateError * (1 + math.Abs(e.high))); ok { // the absolute error of e is a relative one of r
+			return math.Ldexp(result, n)
+		}
+	}
+	e = logOf(x).mul(doubleDouble{y, 0})
 	switch {
 	case e.high > 710:
-		result = math.Inf(1)
+		return math.Inf(1)
 	case e.high > -746:
 		r, n := expOf(e)
-		result = math.Ldexp(r.high, n)
+		return math.Ldexp(r.high, n)
 	}
-	if negative {
-		return -result
-	}
-	return result
+	return 0
 }
 
 func sinh(x float64) float64 {

@@ -21,7 +21,7 @@ func (m *Machine) stringGsub(L *vm.Stack) int {
 	if anchored {
 		first = 1
 	}
-	var out []byte
+	out := make([]byte, 0, 128) // on the stack
 	count, start, grown := 0, 0, 0
 	for count < limit {
 		end := t.find(start, first)

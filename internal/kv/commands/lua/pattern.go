@@ -25,19 +25,26 @@ type matcher struct {
 	read     int // bytes of the pattern that have not been charged for
 }
 
+// newMatcher is short enough to be inlined, which keeps its result on the caller's stack.
 func newMatcher(m *Machine, L *vm.Stack, s, p string) *matcher {
-	p, _, _ = strings.Cut(p, "\x00") // a NUL ends the pattern, as in C
-	return &matcher{m: m, L: L, s: s, p: p}
+	return &matcher{m: m, L: L, s: s, p: cutAtNUL(p)}
 }
 
 // charge counts bytes of the pattern that are about to be read, since one attempt may read all of it for each byte of the subject.
 func (m *matcher) charge(bytes int) {
-	const batch, bytesPerStep = 256, 32
+	const batch = 256
 	m.read += bytes
-	if m.read >= batch && m.m.env.CountsAll {
-		m.m.chargeSteps(m.L, m.read/bytesPerStep)
-		m.read = 0
+	if m.read >= batch {
+		m.chargeRead()
 	}
+}
+
+func (m *matcher) chargeRead() {
+	const bytesPerStep = 32
+	if m.m.env.CountsAll {
+		m.m.chargeSteps(m.L, m.read/bytesPerStep)
+	}
+	m.read = 0
 }
 
 // at returns byte i of the pattern, or 0 past its end.
@@ -59,7 +66,12 @@ func (m *matcher) match(s, p int) int {
 	if m.depth++; m.depth > maxMatchDepth {
 		fail(m.L, "pattern too complex")
 	}
-	defer func() { m.depth-- }()
+	end := m.matchItems(s, p)
+	m.depth--
+	return end
+}
+
+func (m *matcher) matchItems(s, p int) int {
 	for {
 		m.charge(1)
 		switch c := m.at(p); {
