@@ -118,11 +118,11 @@ func TestClusterGrowsAndShrinksUnderLoad(t *testing.T) {
 	l.Phase("setreplica")
 	c.mustKvctl("setreplica", "2")
 	s = c.awaitReady()
-	replicas, partitions := 0, 0
+	replicas := 0
 	for _, n := range s.Nodes {
-		replicas, partitions = replicas+n.Replicas, partitions+n.Leaders
+		replicas += n.Replicas
 	}
-	require.Equal(t, 2*partitions, replicas)
+	require.Equal(t, 2*c.status().Partitions, replicas)
 
 	l.Phase("removenode")
 	gone := *s.Node("n1")
