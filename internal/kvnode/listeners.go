@@ -6,14 +6,16 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strconv"
 	"syscall"
 
 	"github.com/ringkv/ringkv/internal/certificate"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/tcp"
 )
 
-// listeners holds the node's open ports. Ports that are not enabled are nil.
+// listeners holds the node's ports. Ports that are not enabled are nil.
 type listeners struct {
 	resp, cluster, http, peer, metrics net.Listener
 	outside, respTLS, clusterTLS       net.Listener
@@ -36,7 +38,15 @@ func (l *listeners) close() {
 	}
 }
 
-// listen opens all ports, so that a port conflict is reported immediately.
+// closedPort is a port that was free, and has not been opened yet.
+type closedPort struct{ address *net.TCPAddr }
+
+func (p closedPort) Accept() (net.Conn, error) { return nil, net.ErrClosed }
+func (p closedPort) Close() error              { return nil }
+func (p closedPort) Addr() net.Addr            { return p.address }
+
+// listen checks all ports, so that a conflict is reported immediately, and opens the one for metrics. The others stay closed until open.
+// Otherwise the kernel would accept connections, and clients would wait instead of trying another node.
 func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 	l := &listeners{sentinelTLS: f.sentinel.tls}
 	secure := f.tls.Cert != ""
@@ -67,7 +77,7 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 		if x.to == &l.peer {
 			bind = f.peerBind()
 		}
-		listener, err := net.Listen("tcp", net.JoinHostPort(bind, strconv.Itoa(x.port)))
+		address, err := l.probe(bind, x.port)
 		if errors.Is(err, syscall.EADDRINUSE) {
 			err = fmt.Errorf("port %d is in use: choose another with --%s-port", x.port, x.name)
 		}
@@ -75,35 +85,56 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 			errs = append(errs, err)
 			continue
 		}
-		*x.to = listener
+		*x.to = closedPort{address}
 	}
 	if len(errs) > 0 {
-		l.close()
 		return nil, errors.Join(errs...)
 	}
-	return l, nil
+	var err error
+	l.metrics, err = openPort(l.metrics)
+	return l, err
 }
 
-// pause closes the ports that are not served yet. Otherwise the kernel would accept connections, and clients would wait
-// instead of trying another node.
-func (l *listeners) pause() {
-	for _, x := range l.served() {
-		if *x != nil {
-			_ = (*x).Close() // no connection has been accepted
+// probe returns the address for another port. It must be free, and differ from the node's earlier ones.
+func (l *listeners) probe(bind string, port int) (*net.TCPAddr, error) {
+	for {
+		address, err := tcp.Probe(net.JoinHostPort(bind, strconv.Itoa(port)))
+		if err != nil || !l.overlaps(address) {
+			return address, err
+		}
+		if port != 0 {
+			return nil, syscall.EADDRINUSE
 		}
 	}
 }
 
-// resume reopens the ports that pause closed. Each connection performs its own TLS handshake, so a slow client does not
-// block others.
-func (l *listeners) resume() error {
+func (l *listeners) overlaps(a *net.TCPAddr) bool {
+	return slices.ContainsFunc(append(l.served(), &l.metrics), func(x *net.Listener) bool {
+		if *x == nil {
+			return false
+		}
+		b := (*x).Addr().(*net.TCPAddr)
+		return a.Port == b.Port && (a.IP.Equal(b.IP) || a.IP.IsUnspecified() || b.IP.IsUnspecified())
+	})
+}
+
+func openPort(closed net.Listener) (net.Listener, error) {
+	listener, err := net.Listen("tcp", closed.Addr().String())
+	if err != nil {
+		return nil, fmt.Errorf("open a port that was free at startup: %w", err)
+	}
+	return listener, nil
+}
+
+// open opens the served ports. Each connection performs its own TLS handshake, so a slow client does not block others.
+func (l *listeners) open() error {
 	for _, x := range l.served() {
 		if *x == nil {
 			continue
 		}
-		listener, err := net.Listen("tcp", (*x).Addr().String())
+		listener, err := openPort(*x)
 		if err != nil {
-			return fmt.Errorf("reopen a port that was free at startup: %w", err)
+			return err
 		}
 		if l.certificate != nil && (x == &l.outside || x == &l.respTLS || x == &l.clusterTLS || x == &l.sentinel && l.sentinelTLS) {
 			listener = tls.NewListener(listener, l.certificate.Config())

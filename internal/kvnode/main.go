@@ -162,7 +162,6 @@ func run(ctx context.Context, f *flags) error {
 		}
 	}
 
-	listeners.pause()
 	health := &monitoringPort{}
 	metrics := f.server(health)
 	go func() { serve("metrics", metrics.Serve(listeners.metrics)) }()
@@ -204,7 +203,7 @@ func run(ctx context.Context, f *flags) error {
 		err = f.setInitialPassword(ctx, n, logger)
 	}
 	if err == nil {
-		err = listeners.resume()
+		err = listeners.open()
 	}
 	if ctx.Err() != nil {
 		return n.Close()

@@ -5,12 +5,15 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/tcp"
 )
 
 // Connections are refused so that clients try another node, and the health endpoint gives the reason.
@@ -31,13 +34,12 @@ func TestPortsRefuseConnectionsDuringLogReplay(t *testing.T) {
 		}
 		return err
 	}
-	l.pause()
 	for _, x := range []net.Listener{l.resp, l.cluster, l.http, l.peer} {
 		require.ErrorIs(t, dial(x), syscall.ECONNREFUSED)
 	}
 	require.NoError(t, dial(l.metrics))
 	before := l.resp.Addr().String()
-	require.NoError(t, l.resume())
+	require.NoError(t, l.open())
 	require.Equal(t, before, l.resp.Addr().String())
 	require.NoError(t, dial(l.resp))
 
@@ -51,6 +53,20 @@ func TestPortsRefuseConnectionsDuringLogReplay(t *testing.T) {
 	require.Contains(t, health().Body.String(), "replaying the log")
 	port.serve(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	require.Equal(t, http.StatusOK, health().Code)
+}
+
+func TestTwoPortsOfANodeMustDiffer(t *testing.T) {
+	free, err := tcp.Probe("127.0.0.1:0")
+	require.NoError(t, err)
+	port := strconv.Itoa(free.Port)
+	var f flags
+	s := pflag.NewFlagSet("kvnode", pflag.ContinueOnError)
+	f.register(s)
+	require.NoError(t, s.Parse([]string{
+		"--bind=127.0.0.1", "--resp-port=" + port, "--cluster-port=0", "--http-port=" + port, "--peer-port=0", "--metrics-port=0",
+	}))
+	_, err = f.listen(slog.New(slog.DiscardHandler))
+	require.EqualError(t, err, "port "+port+" is in use: choose another with --http-port")
 }
 
 // Nodes started by the operator, kvctl or compose.yaml must not bootstrap a cluster.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,6 +21,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/internal/tcp"
 	"github.com/ringkv/ringkv/test/releases"
 	"github.com/ringkv/ringkv/test/seeds"
 )
@@ -43,8 +43,8 @@ func (r release) runLocal(t *testing.T, nodes int, flags ...string) (c *dedicate
 		_, _, _ = c.Close(), cmd.Process.Kill(), cmd.Wait()
 		for node := range nodes {
 			require.Eventually(t, func() bool {
-				listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+10*node))
-				return err == nil && listener.Close() == nil
+				_, err := tcp.Probe(fmt.Sprint("127.0.0.1:", port+10*node))
+				return err == nil
 			}, waitTimeout, 10*time.Millisecond, "a node is still running")
 		}
 	})

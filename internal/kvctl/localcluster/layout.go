@@ -1,11 +1,9 @@
 package localcluster
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"regexp"
 	"runtime"
 	"strconv"
@@ -64,7 +62,7 @@ func firstPort(base, slot int) int { return base + portsPerNode*slot }
 // process starts.
 func checkPorts(first int, name string) error {
 	for p := first; p < first+portsUsed; p++ {
-		err := tryBind(p)
+		_, err := tcp.Probe(net.JoinHostPort(host, strconv.Itoa(p)))
 		if errors.Is(err, syscall.EADDRINUSE) {
 			return fmt.Errorf("port %d of node %s is in use by %s", p, name, likelyPortOwner(p, runtime.GOOS))
 		}
@@ -73,22 +71,6 @@ func checkPorts(first int, name string) error {
 		}
 	}
 	return nil
-}
-
-// tryBind returns the error that listening on a port would have. It does not listen, because a client that is waiting for the node would
-// connect, send a command and lose its connection, without knowing whether the command has run.
-func tryBind(port int) (err error) {
-	done := errors.New("the port has been tried")
-	config := net.ListenConfig{Control: func(_, _ string, socket syscall.RawConn) error {
-		return errors.Join(done, socket.Control(func(fd uintptr) {
-			err = syscall.Bind(int(fd), &syscall.SockaddrInet4{Port: port, Addr: netip.MustParseAddr(host).As4()})
-		}))
-	}}
-	_, listenErr := config.Listen(context.Background(), "tcp4", net.JoinHostPort(host, strconv.Itoa(port)))
-	if !errors.Is(listenErr, done) {
-		return listenErr
-	}
-	return err
 }
 
 // likelyPortOwner describes the program that is probably using a port.
