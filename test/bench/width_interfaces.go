@@ -52,7 +52,7 @@ func newAPIClients(address string) (c apiClients, err error) {
 	protocols.SetUnencryptedHTTP2(true)
 	http2 := &http.Client{Transport: &http.Transport{Protocols: &protocols}}
 	c.base, c.http = "http://"+address, &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: width.Clients, DisableCompression: true}}
-	options := connect.WithClientOptions(connect.WithGRPC(), connect.WithAcceptCompression("gzip", nil, nil)) // as gRPC's own clients
+	options := connect.WithGRPC()
 	c.kv = kvv1connect.NewKVClient(http2, c.base, options)
 	c.documents = kvv1connect.NewDocumentsClient(http2, c.base, options)
 	c.indexes = kvv1connect.NewIndexesClient(http2, c.base, options)

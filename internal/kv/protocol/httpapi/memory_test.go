@@ -45,6 +45,19 @@ func TestElementsAreCountedBeforeTheyAreParsed(t *testing.T) {
 	}
 }
 
+// A compressor would also take a megabyte that no budget knows of.
+func TestResponsesAreNotCompressed(t *testing.T) {
+	handler := httpapi.NewAPIServer(startCluster(t, 1, 1, 1)[0].Node, nil).Handler
+	request := httptest.NewRequest(http.MethodPost, "/kv.v1.KV/Put", strings.NewReader(`{"key":"aw=="}`))
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Accept-Encoding", "gzip")
+	response := httptest.NewRecorder()
+	handler.ServeHTTP(response, request)
+	require.Equal(t, http.StatusOK, response.Code)
+	require.Empty(t, response.Header().Get("Content-Encoding"))
+	require.Contains(t, response.Body.String(), `"version"`)
+}
+
 // budgetedBackend is a backend with a memory budget of 16 MiB.
 type budgetedBackend struct {
 	httpapi.Backend

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"math"
 	"net/http"
 	"strings"
 
@@ -21,7 +22,9 @@ var rpcServices = []protoreflect.ServiceDescriptor{
 
 // newRPCHandlers returns the handlers of rpcServices, by name.
 func newRPCHandlers(s *service, memory *budget.Budget) map[protoreflect.FullName]http.Handler {
-	common := connect.WithHandlerOptions(connect.WithInterceptors(outcomeInterceptor{}), countingCodecs(), budgetedGzip(memory))
+	// Most clients accept gzip without being asked to, and compressing a response takes ten times as long as the rest of a call.
+	uncompressed := connect.WithCompressMinBytes(math.MaxInt)
+	common := connect.WithHandlerOptions(connect.WithInterceptors(outcomeInterceptor{}), countingCodecs(), budgetedGzip(memory), uncompressed)
 	_, kv := kvv1connect.NewKVHandler(s, common, connect.WithReadMaxBytes(maxRequestBytes))
 	_, documents := kvv1connect.NewDocumentsHandler(documentService{s}, common, connect.WithReadMaxBytes(maxRequestBytes))
 	_, indexes := kvv1connect.NewIndexesHandler(indexService{s}, common, connect.WithReadMaxBytes(maxIndexRequestBytes))
