@@ -26,6 +26,7 @@ type Client struct {
 	timeout   time.Duration
 	login     *login
 	route     *route
+	services  *services
 	picker    *picker // nil without Options.PickNode
 	// database is the database that all calls use.
 	database uint32
@@ -96,7 +97,7 @@ func NewWithOptions(o Options) (*Client, error) {
 	}
 	c := &Client{
 		scheme: "http", timeout: cmp.Or(o.Timeout, defaultTimeout), login: l, route: &route{}, database: uint32(o.Database),
-		interceptors: connect.WithInterceptors(o.Interceptors...),
+		interceptors: connect.WithInterceptors(o.Interceptors...), services: &services{created: map[any]any{}},
 	}
 	var rpc, rest http.Protocols
 	rest.SetHTTP1(true) // which every proxy speaks
@@ -120,19 +121,6 @@ func NewWithOptions(o Options) (*Client, error) {
 func (c *Client) Close() {
 	c.rpc.CloseIdleConnections()
 	c.rest.CloseIdleConnections()
-}
-
-// serviceConstructor creates a generated client.
-type serviceConstructor[S any] func(connect.HTTPClient, string, ...connect.ClientOption) S
-
-// at returns a client for one node that accepts responses of up to longest bytes.
-func (newService serviceConstructor[S]) at(c *Client, address string, longest int) S {
-	return newService(c.rpc, c.scheme+"://"+address, connect.WithReadMaxBytes(longest), c.interceptors)
-}
-
-// service is serviceConstructor.at for the KV service.
-func (c *Client) service(address string, longest int) kvv1connect.KVClient {
-	return serviceConstructor[kvv1connect.KVClient](kvv1connect.NewKVClient).at(c, address, longest)
 }
 
 // Item is a key with its value and metadata.
