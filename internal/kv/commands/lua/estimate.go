@@ -38,7 +38,7 @@ var reciprocals = func() (table [lastMantissa + 1]reciprocal) {
 	return table
 }()
 
-// rounded returns the float that is nearest to every number within a relative error of x. ok is false if there is none.
+// rounded returns the float that is nearest to x. ok is false if another number within the relative error would round differently.
 func (x doubleDouble) rounded(relativeError float64) (_ float64, ok bool) {
 	margin := float64(relativeError * x.high)
 	return x.high, x.high+(x.low+margin) == x.high+(x.low-margin)

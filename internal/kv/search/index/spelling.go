@@ -28,7 +28,7 @@ const (
 // HasSpelling reports whether Hit.AppendTags works for a field. A sortable one uses its second column for sorting.
 func HasSpelling(f *schema.Field) bool { return f.Type == schema.Tag && !f.Sortable && !f.NoIndex }
 
-// AppendTags appends the stored value of a field for which HasSpelling is true and IsOpaque is false. It appends nothing if there is none.
+// AppendTags appends the stored value of a field for which HasSpelling is true and IsOpaque is false. A missing one is empty.
 func (h Hit) AppendTags(dst []byte, f *schema.Field) []byte {
 	start := len(dst)
 	tags := h.segment.columns[fieldColumn(f)]
