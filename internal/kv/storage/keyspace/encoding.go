@@ -1,6 +1,9 @@
 package keyspace
 
-import "strconv"
+import (
+	"bytes"
+	"strconv"
+)
 
 // The Mark of a set or sorted set records the encoding that Redis would use, for OBJECT ENCODING. As in Redis, it never
 // reverts to a more compact one.
@@ -28,7 +31,7 @@ func (s *Set) updateEncoding(member []byte) {
 		switch {
 		case !isInteger(member):
 			s.SetMark(encodingFor(s.Len(), member))
-		case s.Len() > maxIntsetEntries:
+		case s.elements.large && s.Len() > maxIntsetEntries: // a packed set cannot have that many
 			s.SetMark(encodingTable)
 		}
 	case encodingListpack:
@@ -60,10 +63,10 @@ func encodingFor(n int, last []byte) uint8 {
 
 // isInteger reports whether member is a 64-bit integer in the canonical form that Redis requires.
 func isInteger(member []byte) bool {
-	if len(member) > 20 {
-		return false
+	digits := bytes.TrimPrefix(member, []byte("-"))
+	if len(digits) == 0 || len(digits) > 19 || digits[0] < '1' || digits[0] > '9' {
+		return string(member) == "0"
 	}
-	n, err := strconv.ParseInt(string(member), 10, 64)
-	var buf [20]byte
-	return err == nil && string(strconv.AppendInt(buf[:0], n, 10)) == string(member)
+	_, err := strconv.ParseInt(string(member), 10, 64)
+	return err == nil
 }

@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"bytes"
 	"encoding/binary"
 
 	"github.com/ringkv/ringkv/internal/kv/storage/tree"
@@ -33,15 +32,8 @@ func (n nameIndex) name(element []byte) []byte {
 func (n nameIndex) find(name []byte, f *searchResult) bool {
 	f.element = nil
 	if !n.large {
-		for f.from, f.to = 0, 0; f.from < len(n.packed); f.from = f.to {
-			var element []byte
-			if element, f.to = n.packed.At(f.from); bytes.Equal(n.name(element), name) {
-				f.element = element
-				return true
-			}
-		}
-		f.to = f.from
-		return false
+		f.element, f.from, f.to = n.tree.Order.FindName(n.packed, name)
+		return f.element != nil
 	}
 	if !n.tree.SeekName(&f.pos, name) {
 		return false

@@ -45,7 +45,8 @@ func (s *sequence) convertToTree() {
 			s.tree.Append(element)
 			continue
 		}
-		p, _ := s.tree.Seek(s.tree.Order.AppendKey(nil, element))
+		var buf [128]byte
+		p, _ := s.tree.Seek(s.tree.Order.AppendKey(buf[:0], element))
 		s.tree.Insert(&p, element)
 	}
 	s.packed, s.owned, s.large = nil, false, true

@@ -70,21 +70,39 @@ func (l leaf) offsetOf(i int) int {
 		return leafHeader + i*format
 	}
 	n := l.len()
-	offset, from, to, sign := leafHeader+n*lengthWidth(format), 0, i, 1
 	if i > n/2 {
-		offset, from, to, sign = len(l), i, n, -1
+		return len(l) - l.sizeOf(i, n)
 	}
-	sum := 0
-	if format == byteLengths {
-		for _, length := range l[leafHeader+from : leafHeader+to] {
-			sum += int(length)
+	return leafHeader + n*lengthWidth(format) + l.sizeOf(0, i)
+}
+
+// sizeOf returns the total length of the elements [from, to).
+func (l leaf) sizeOf(from, to int) (sum int) {
+	format := l.lengthFormat()
+	switch format {
+	case byteLengths:
+		return sumOfBytes(l[leafHeader+from : leafHeader+to])
+	case wordLengths:
+		for i := from; i < to; i++ {
+			sum += l.listedLength(format, i)
 		}
-		return offset + sign*sum
+		return sum
 	}
-	for ; from < to; from++ {
-		sum += l.listedLength(format, from)
+	return (to - from) * format
+}
+
+// sumOfBytes adds eight bytes at a time, because a leaf can have several hundred lengths.
+func sumOfBytes(b []byte) (sum int) {
+	const evenBytes, eachPair = 0x00ff00ff00ff00ff, 0x0001000100010001
+	for ; len(b) >= 8; b = b[8:] {
+		word := binary.LittleEndian.Uint64(b)
+		pairs := word&evenBytes + word>>8&evenBytes
+		sum += int(pairs * eachPair >> 48)
 	}
-	return offset + sign*sum
+	for _, n := range b {
+		sum += int(n)
+	}
+	return sum
 }
 
 // offsetWithCount is offsetOf for a caller that knows the number of elements, n. The offset then does not depend on the

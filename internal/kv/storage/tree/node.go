@@ -250,6 +250,12 @@ func (d decodedInner) sum() (n uint32) {
 	return n
 }
 
+// NumChildren returns the number of children of an inner node.
+func NumChildren(body []byte) int { return inner(body).len() }
+
+// Child returns child i of an inner node.
+func Child(body []byte, i int) uint32 { return inner(body).child(i) }
+
 // Children returns the children of an inner node.
 func Children(body []byte) []uint32 {
 	n := inner(body)

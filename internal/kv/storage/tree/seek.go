@@ -43,8 +43,19 @@ func (t *Tree) findLeaf(p *Cursor, key []byte) (s span, count int) {
 // Seek returns a cursor at the first element whose key is at least key, and whether the keys are equal. The cursor may
 // be at the end of a leaf; see Cursor.End.
 func (t *Tree) Seek(key []byte) (p Cursor, found bool) {
-	s, n := t.findLeaf(&p, key)
-	return p, t.searchLeaf(&p, key, s.interpolate(prefixOf(key), n), n)
+	n := t.guessPosition(&p, key)
+	found = n > 0 && t.searchLeaf(&p, key, n)
+	return p, found
+}
+
+// guessPosition positions p where interpolation puts key, and returns the number of elements in that leaf.
+func (t *Tree) guessPosition(p *Cursor, key []byte) (n int) {
+	s, n := t.findLeaf(p, key)
+	if n > 0 {
+		p.index = s.interpolate(prefixOf(key), n)
+		p.offset = p.body.offsetWithCount(p.index, n)
+	}
+	return n
 }
 
 // SeekNumber is like Seek in a tree sorted by bytes whose elements start with distinct big-endian numbers of four bytes. It reports
@@ -69,15 +80,14 @@ const probeRadius = 8
 func (t *Tree) SeekName(p *Cursor, name []byte) (found bool) {
 	var buf [128]byte
 	key := t.Order.AppendNameKey(buf[:0], name)
-	s, n := t.findLeaf(p, key)
+	n := t.guessPosition(p, key)
 	if n == 0 {
 		return false
 	}
 	// Probe around the interpolated position first. Comparing names is faster than hashing them, and most of an
 	// uncached leaf is not read.
 	filter := t.Order.filterFor(name)
-	guess := s.interpolate(prefixOf(key), n)
-	right, end := guess, p.body.offsetWithCount(guess, n)
+	right, end := p.index, p.offset
 	left, begin := right, end
 	for range probeRadius {
 		if right < n {
@@ -95,7 +105,20 @@ func (t *Tree) SeekName(p *Cursor, name []byte) (found bool) {
 			}
 		}
 	}
-	return t.searchLeaf(p, key, guess, n)
+	return t.searchLeaf(p, key, n)
+}
+
+// FindName returns the first of the elements that has the given name, and its byte range. Without one, it returns nil and the empty range
+// at the end.
+func (o Order) FindName(e Elements, name []byte) (element []byte, from, to int) {
+	filter := o.filterFor(name)
+	for ; from < len(e); from = to {
+		element, to = e.At(from)
+		if filter.mayMatch(element, 0) && bytes.Equal(o.name(element), name) {
+			return element, from, to
+		}
+	}
+	return nil, from, from
 }
 
 // matchAt reports whether element i of the leaf has the given name, and if so moves p to it.
@@ -124,16 +147,16 @@ func (o Order) filterFor(name []byte) nameFilter {
 }
 
 // mayMatch reports whether the element at offset may have the name.
-func (f *nameFilter) mayMatch(body leaf, offset int) bool {
+func (f *nameFilter) mayMatch(body []byte, offset int) bool {
 	at := offset + f.offset
 	return f.matchAll || at < len(body) && body[at] == f.last
 }
 
-// searchLeaf positions p at key in its leaf of n elements, using a galloping search that starts at element i.
-func (t *Tree) searchLeaf(p *Cursor, key []byte, i, n int) (found bool) {
+// searchLeaf positions p at key in its leaf of n elements, using a galloping search that starts at p.
+func (t *Tree) searchLeaf(p *Cursor, key []byte, n int) (found bool) {
 	low, high := 0, n // the key is not before low
-	for step := 1; low < high; step *= 2 {
-		p.index, p.offset = i, p.body.offsetWithCount(i, n)
+	for i, step := p.index, 1; low < high; step *= 2 {
+		p.moveTo(i)
 		c := t.Order.compare(p.Element(), key)
 		switch {
 		case c == 0:
@@ -149,8 +172,6 @@ func (t *Tree) searchLeaf(p *Cursor, key []byte, i, n int) (found bool) {
 			i = int(uint(low+high) >> 1)
 		}
 	}
-	if p.body != nil {
-		p.index, p.offset = low, p.body.offsetOf(low)
-	}
+	p.moveTo(low)
 	return false
 }

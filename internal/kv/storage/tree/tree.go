@@ -101,6 +101,16 @@ func (c *Cursor) Skip() {
 	c.index++
 }
 
+// moveTo moves the cursor to element i of its leaf, or to the end. It sums only the lengths in between.
+func (c *Cursor) moveTo(i int) {
+	if i < c.index {
+		c.offset -= c.body.sizeOf(i, c.index)
+	} else {
+		c.offset += c.body.sizeOf(c.index, i)
+	}
+	c.index = i
+}
+
 // Next advances the cursor to the next element. From the end of a leaf, that is the first element of the next leaf. It
 // returns false at the end of the tree.
 func (t *Tree) Next(p *Cursor) bool {
