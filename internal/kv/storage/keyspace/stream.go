@@ -53,8 +53,7 @@ func (s *Stream) readHead(head []byte) {
 	s.names = tree.Elements(b)
 }
 
-func (s *Stream) head() []byte {
-	b := make([]byte, 0, 64+len(s.names))
+func (s *Stream) appendHead(b []byte) []byte {
 	b = appendNumber(appendNumber(b, s.length), s.lastNumber)
 	b = appendID(appendID(b, s.state.Last), s.state.Deleted)
 	return append(appendNumber(b, s.state.Added), s.names...)
@@ -65,7 +64,8 @@ func (s *Stream) Save() {
 	if !s.changed {
 		return
 	}
-	head := s.head()
+	var buf [64 + maxCommonNames]byte
+	head := s.appendHead(buf[:0])
 	packed := make(tree.Elements, 0, tree.ElementSize(len(head))+len(s.elements.packed))
 	s.c.Packed = append(tree.AppendElement(packed, head), s.elements.packed...)
 	s.c.Trees[0] = s.elements.tree.Root

@@ -58,11 +58,15 @@ type Pending struct {
 }
 
 func keyOf(kind byte, numbers ...uint64) []byte {
-	b := append(make([]byte, 0, 48), 0, kind)
+	return appendNumbers(append(make([]byte, 0, 48), 0, kind), numbers) // inlined, so that the key stays on the stack
+}
+
+//go:noinline
+func appendNumbers(dst []byte, numbers []uint64) []byte {
 	for _, n := range numbers {
-		b = appendNumber(b, n)
+		dst = appendNumber(dst, n)
 	}
-	return b
+	return dst
 }
 
 func appendName(dst, name []byte) []byte {
@@ -98,11 +102,8 @@ func (s *Stream) find(key []byte) (rest numberReader, exists bool) {
 
 // put stores an element that consists of key followed by numbers.
 func (s *Stream) put(key []byte, numbers ...uint64) {
-	element := bytes.Clone(key)
-	for _, n := range numbers {
-		element = appendNumber(element, n)
-	}
-	prefixIndex{&s.elements}.put(key, element)
+	var buf [96]byte
+	prefixIndex{&s.elements}.put(key, appendNumbers(append(buf[:0], key...), numbers))
 	s.changed = true
 }
 

@@ -75,8 +75,9 @@ func xReadGroup(c *command.Context, args [][]byte, r *command.Reply) {
 	for i, key := range x.keys {
 		s, g, _ := openGroup(c, key, x.group, "", r) // reopen, because a key may be repeated
 		d := delivery{readArgs: &x, c: c, s: &s, g: &g, to: touchConsumer(c, &s, &g, x.consumer), key: key, reply: &a}
-		switch after, _ := parseID(x.ids[i], 0, true); {
+		switch {
 		case !isUndeliveredID(x.ids[i]):
+			after, _ := parseID(x.ids[i], 0, true)
 			d.redeliver(after)
 		case x.claims:
 			d.claimAndDeliver()
