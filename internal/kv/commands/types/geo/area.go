@@ -16,17 +16,26 @@ type area struct {
 	width, height float64
 }
 
-// contains returns the distance from the center to p and reports whether p is in the area.
-func (a *area) contains(p point) (meters float64, ok bool) {
-	if !a.isBox {
-		meters = distance(a.center, p)
+// test returns a function that reports whether a point is in the area, and if so its distance from the center.
+func (a *area) test() func(p point) (meters float64, ok bool) {
+	center := originAt(a.center)
+	if a.isBox {
+		return func(p point) (float64, bool) {
+			if latitudeDistance(center.latitude, p.latitude) > a.height/2 || distance(point{center.longitude, p.latitude}, p) > a.width/2 {
+				return 0, false
+			}
+			return center.distanceTo(p), true
+		}
+	}
+	lonDelta, latDelta := a.reach()
+	return func(p point) (float64, bool) {
+		apart := math.Abs(p.longitude - center.longitude)
+		if math.Abs(p.latitude-center.latitude) > latDelta || min(apart, 2*maxLongitude-apart) > lonDelta {
+			return 0, false
+		}
+		meters := center.distanceTo(p)
 		return meters, meters <= a.radius
 	}
-	if latitudeDistance(a.center.latitude, p.latitude) > a.height/2 ||
-		distance(point{a.center.longitude, p.latitude}, p) > a.width/2 {
-		return 0, false
-	}
-	return distance(a.center, p), true
 }
 
 // boundingRadius returns the radius in meters of the circle that encloses the area.
@@ -37,22 +46,30 @@ func (a *area) boundingRadius() float64 {
 	return a.radius
 }
 
+// reach returns how far the enclosing circle extends from the center, in degrees. lonDelta is maxLongitude if it may go around a pole.
+func (a *area) reach() (lonDelta, latDelta float64) {
+	// Add a margin for rounding errors.
+	angle := mul(a.boundingRadius()/earthRadius, 1+1e-9) + 1e-9
+	latDelta = degrees(angle)
+	// Circles of latitude shrink toward the poles, so the same distance spans more degrees of longitude.
+	far := math.Abs(a.center.latitude) + latDelta
+	if far < 89 {
+		return min(latDelta/cosine(radians(far)), maxLongitude), latDelta
+	}
+	return maxLongitude, latDelta
+}
+
 // span is a half-open range of scores.
 type span struct{ from, to uint64 }
 
 // spans returns score ranges that cover the area. They correspond to a few cells of the finest possible grid, so they
 // include little else.
 func (a *area) spans() []span {
-	// Add a margin for rounding errors.
-	angle := mul(a.boundingRadius()/earthRadius, 1+1e-9) + 1e-9
-	latDelta := degrees(angle)
+	lonDelta, latDelta := a.reach()
 	south, north := max(-maxLatitude, a.center.latitude-latDelta), min(maxLatitude, a.center.latitude+latDelta)
 	west, east := -maxLongitude, maxLongitude
-	// Circles of latitude shrink toward the poles, so the same distance spans more degrees of longitude.
-	if far := math.Abs(a.center.latitude) + latDelta; far < 89 {
-		if lonDelta := latDelta / cosine(radians(far)); lonDelta < maxLongitude {
-			west, east = a.center.longitude-lonDelta, a.center.longitude+lonDelta
-		}
+	if lonDelta < maxLongitude {
+		west, east = a.center.longitude-lonDelta, a.center.longitude+lonDelta
 	}
 	var out []span
 	if west < -maxLongitude {
@@ -118,15 +135,26 @@ func mergeSpans(spans []span) []span {
 type match struct {
 	member []byte // aliases the store's memory
 	score  float64
-	point
 	meters float64
-	cell   int // index into neighborCells; see sortByCell
+	// Matches are sorted by rank, and then by the position at which they were found.
+	rank     float64
+	position int
+}
+
+func compareMatches(a, b match) int {
+	switch {
+	case a.rank < b.rank:
+		return -1
+	case a.rank > b.rank:
+		return 1
+	}
+	return a.position - b.position
 }
 
 // find returns the members of set that are in the area, up to limit if it is positive. It stops early if the context
 // defers the command as too slow.
 func (a *area) find(c *command.Context, set *keyspace.SortedSet, limit int) (found []match) {
-	scanned := 0
+	scanned, contains := 0, a.test()
 	for _, s := range a.spans() {
 		set.Each(set.CountBelowScore(float64(s.from), false), func(member []byte, score float64) bool {
 			if score >= float64(s.to) {
@@ -135,9 +163,8 @@ func (a *area) find(c *command.Context, set *keyspace.SortedSet, limit int) (fou
 			if scanned++; c.ShouldOffload(scanned) {
 				return false
 			}
-			p := pointOf(score)
-			if meters, ok := a.contains(p); ok {
-				found = append(found, match{member: member, score: score, point: p, meters: meters})
+			if meters, ok := contains(pointOf(score)); ok {
+				found = append(found, match{member: member, score: score, meters: meters, position: len(found)})
 			}
 			return limit == 0 || len(found) < limit
 		})

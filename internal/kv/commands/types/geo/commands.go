@@ -80,7 +80,8 @@ func addPoint(r *command.Reply, p point) {
 }
 
 func addDistance(r *command.Reply, meters float64, u unit) {
-	r.Bulk(strconv.AppendFloat(nil, meters/float64(u), 'f', 4, 64))
+	var buf [32]byte
+	r.Bulk(strconv.AppendFloat(buf[:0], meters/float64(u), 'f', 4, 64))
 }
 
 // GEOPOS key [member [member ...]]
@@ -269,19 +270,21 @@ func costOf(run func(search, *command.Context, [][]byte, *command.Reply)) func(*
 // order puts matches in the order of the reply, and truncates them to the limit.
 func (s *search) order(found []match) []match {
 	if !s.sorted && (s.limit == 0 || s.any) {
-		s.sortByCell(found)
+		s.rankByCell(found)
 	} else {
-		slices.SortStableFunc(found, func(a, b match) int {
-			if s.descending {
-				a, b = b, a
-			}
-			return cmp.Compare(a.meters, b.meters)
-		})
+		s.rankByDistance(found)
 	}
-	if s.limit > 0 && int64(len(found)) > s.limit {
-		found = found[:s.limit]
+	return command.SortFirst(found, int(cmp.Or(s.limit, math.MaxInt)), compareMatches)
+}
+
+func (s *search) rankByDistance(found []match) {
+	sign := 1.0
+	if s.descending {
+		sign = -1
 	}
-	return found
+	for i := range found {
+		found[i].rank = sign * found[i].meters
+	}
 }
 
 func (s *search) reply(found []match, r *command.Reply) {
@@ -305,7 +308,7 @@ func (s *search) reply(found []match, r *command.Reply) {
 			r.Int(int64(p.score))
 		}
 		if s.withCoordinates {
-			addPoint(r, p.point)
+			addPoint(r, pointOf(p.score))
 		}
 		if !r.Fits(from, "ask for fewer members with COUNT, or for a smaller area") {
 			return

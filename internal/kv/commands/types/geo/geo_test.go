@@ -49,9 +49,13 @@ func TestSearchMatchesFullScan(t *testing.T) {
 		if a.isBox = r.IntN(2) == 0; a.isBox {
 			a.width, a.height = a.radius, a.radius*r.Float64()
 		}
-		want := 0
+		want, contains := 0, a.test()
 		set.Each(0, func(_ []byte, score float64) bool {
-			if _, ok := a.contains(pointOf(score)); ok {
+			_, ok := contains(pointOf(score))
+			if !a.isBox { // its test takes a shortcut
+				ok = distance(a.center, pointOf(score)) <= a.radius
+			}
+			if ok {
 				want++
 			}
 			return true

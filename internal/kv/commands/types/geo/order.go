@@ -1,7 +1,6 @@
 package geo
 
 import (
-	"cmp"
 	"math"
 	"slices"
 )
@@ -14,8 +13,8 @@ var neighborCells = [...]struct{ east, north int32 }{
 	{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1},
 }
 
-// sortByCell stably sorts matches by cell.
-func (a *area) sortByCell(found []match) {
+// rankByCell sets the rank of each match to the index of its cell in neighborCells.
+func (a *area) rankByCell(found []match) {
 	bits := a.gridBits()
 	if bits > 1 && !a.fitsNeighborCells(bits) {
 		bits--
@@ -26,11 +25,10 @@ func (a *area) sortByCell(found []match) {
 		p := &found[i]
 		score := scoreBits(p.score)
 		column, row := int32(gather(score>>1)>>(coordinateBits-bits)), int32(gather(score)>>(coordinateBits-bits))
-		p.cell = slices.IndexFunc(neighborCells[:], func(c struct{ east, north int32 }) bool {
+		p.rank = float64(slices.IndexFunc(neighborCells[:], func(c struct{ east, north int32 }) bool {
 			return (x+c.east)&last == column && (y+c.north)&last == row
-		})
+		}))
 	}
-	slices.SortStableFunc(found, func(a, b match) int { return cmp.Compare(a.cell, b.cell) })
 }
 
 // cell returns the column and row of the center in a grid of 2^bits by 2^bits cells.

@@ -68,7 +68,17 @@ func gather(x uint64) uint32 {
 }
 
 // distance returns the great-circle distance between two points in meters.
-func distance(a, b point) float64 {
+func distance(a, b point) float64 { return originAt(a).distanceTo(b) }
+
+// origin is a point from which many distances are measured.
+type origin struct {
+	point
+	cosLatitude float64
+}
+
+func originAt(p point) origin { return origin{p, cosine(radians(p.latitude))} }
+
+func (a origin) distanceTo(b point) float64 {
 	lonA, lonB := radians(a.longitude), radians(b.longitude)
 	v := sine((lonB - lonA) / 2)
 	if v == 0 {
@@ -76,7 +86,7 @@ func distance(a, b point) float64 {
 	}
 	latA, latB := radians(a.latitude), radians(b.latitude)
 	u := sine((latB - latA) / 2)
-	x := mul(u, u) + mul(mul(mul(cosine(latA), cosine(latB)), v), v)
+	x := mul(u, u) + mul(mul(mul(a.cosLatitude, cosine(latB)), v), v)
 	return mul(2*earthRadius, arcSine(min(1, math.Sqrt(x))))
 }
 

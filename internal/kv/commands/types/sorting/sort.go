@@ -3,7 +3,6 @@ package sorting
 import (
 	"bytes"
 	"cmp"
-	"slices"
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -21,10 +20,11 @@ const (
 
 // entry is an element and its sort key.
 type entry struct {
-	element []byte
-	number  float64
-	text    []byte
-	found   bool // a missing sort key counts as 0, or sorts first with ALPHA
+	element  []byte
+	number   float64
+	text     []byte
+	found    bool  // a missing sort key counts as 0, or sorts first with ALPHA
+	position int32 // in the source, whose order breaks ties
 }
 
 // selectElements returns the sorted and limited elements, which alias the store's memory. On failure it writes an error
@@ -58,8 +58,8 @@ func (o *options) selectElements(c *command.Context, s *source, r *command.Reply
 	}
 	elements = s.slice(0, s.length, false)
 	entries := make([]entry, 0, s.length)
-	for _, element := range elements {
-		e := entry{element: element, text: element, found: true}
+	for i, element := range elements {
+		e := entry{element: element, text: element, found: true, position: int32(i)}
 		if o.by != nil {
 			e.text, e.found = o.by.lookup(c, element)
 		}
@@ -71,9 +71,8 @@ func (o *options) selectElements(c *command.Context, s *source, r *command.Reply
 		}
 		entries = append(entries, e)
 	}
-	slices.SortStableFunc(entries, o.compare)
 	elements = elements[:0]
-	for _, e := range entries[from:to] {
+	for _, e := range command.SortFirst(entries, to, o.compare)[from:] {
 		elements = append(elements, e.element)
 	}
 	return elements, true
@@ -94,9 +93,9 @@ func (o *options) compare(a, b entry) int {
 		c = -1
 	}
 	if o.desc {
-		return -c
+		c = -c
 	}
-	return c
+	return cmp.Or(c, int(a.position-b.position))
 }
 
 // parseSortKey parses a numeric sort key as strtod does: an empty string is 0, and leading white space is ignored.
