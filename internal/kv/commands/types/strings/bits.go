@@ -164,15 +164,13 @@ func countBits(value []byte, span bitRange) int64 {
 		return 0
 	}
 	from, to := span.first>>3, span.last>>3
-	n := 0
-	for rest := value[from : to+1]; len(rest) > 0; {
-		if len(rest) < 8 {
-			n += bits.OnesCount8(rest[0])
-			rest = rest[1:]
-			continue
-		}
-		n += bits.OnesCount64(binary.LittleEndian.Uint64(rest))
-		rest = rest[8:]
+	n, rest := 0, value[from:to+1]
+	for ; len(rest) >= 32; rest = rest[32:] {
+		n += bits.OnesCount64(binary.LittleEndian.Uint64(rest)) + bits.OnesCount64(binary.LittleEndian.Uint64(rest[8:])) +
+			bits.OnesCount64(binary.LittleEndian.Uint64(rest[16:])) + bits.OnesCount64(binary.LittleEndian.Uint64(rest[24:]))
+	}
+	for _, b := range rest {
+		n += bits.OnesCount8(b)
 	}
 	n -= bits.OnesCount8(value[from] &^ (0xff >> (span.first & 7)))
 	n -= bits.OnesCount8(value[to] &^ (0xff << (7 - span.last&7)))
@@ -329,9 +327,7 @@ func (o *bitOperation) apply(c *command.Context, keys [][]byte, length int) []by
 	value := zeroExtend(c, c.Item(keys[0]).Value, int64(length))
 	switch o.name {
 	case "NOT":
-		for i := range value {
-			value[i] = ^value[i]
-		}
+		combineBits(value, value, func(a, _ uint64) uint64 { return ^a })
 	case "ONE":
 		repeated := make([]byte, length)
 		for _, key := range keys[1:] {
@@ -354,12 +350,16 @@ func (o *bitOperation) apply(c *command.Context, keys [][]byte, length int) []by
 
 // combineBits combines other into value in place. other is treated as zero-padded.
 func combineBits(value, other []byte, combine func(a, b uint64) uint64) {
-	i := 0
-	for ; i+8 <= min(len(value), len(other)); i += 8 {
-		word := combine(binary.LittleEndian.Uint64(value[i:]), binary.LittleEndian.Uint64(other[i:]))
-		binary.LittleEndian.PutUint64(value[i:], word)
+	// A call for each word would take most of the time. Any bitwise function is the XOR of some of the terms 1, a, b and a&b.
+	const ones = math.MaxUint64
+	constant := combine(0, 0)
+	ofA, ofB := combine(ones, 0)^constant, combine(0, ones)^constant
+	ofBoth := combine(ones, ones) ^ ofA ^ ofB ^ constant
+	for ; len(value) >= 8 && len(other) >= 8; value, other = value[8:], other[8:] {
+		a, b := binary.LittleEndian.Uint64(value), binary.LittleEndian.Uint64(other)
+		binary.LittleEndian.PutUint64(value, constant^(a&ofA)^(b&ofB)^(a&b&ofBoth))
 	}
-	for ; i < len(value); i++ {
+	for i := range value {
 		value[i] = byte(combine(uint64(value[i]), uint64(byteAt(other, i))))
 	}
 }
