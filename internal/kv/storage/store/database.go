@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/storage/tree"
 	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
@@ -59,14 +60,14 @@ func (d *databases) recordDelete(key []byte, expireAt int64) {
 }
 
 const (
-	// clearBatchKeys is how many keys ClearDatabase scans before it deletes the matches.
+	// clearBatchKeys is how many keys ClearDatabase scans at a time.
 	clearBatchKeys = 1000
 	// maxPreservedBytes is how much data of other databases ClearDatabase will copy.
 	maxPreservedBytes = 64 << 20
 )
 
 // ClearDatabase removes all keys of a database. It takes constant time if the store has no other keys. Otherwise it
-// scans all keys, and either deletes the database's keys or clears the store and restores the others, whichever touches
+// either deletes the database's keys or clears the store and restores the others, whichever touches
 // fewer keys. The caller must hold the write lock.
 func (s *Store) ClearDatabase(number int) {
 	keys := s.Database(number).Keys
@@ -82,28 +83,42 @@ func (s *Store) ClearDatabase(number int) {
 	}
 	s.revision++
 	s.recordChange(ChangeClear, String, ring.Anchor(number), nil, 0)
-	var names []byte
-	var ends []int
-	for cursor := uint64(0); ; {
-		names, ends = names[:0], ends[:0]
-		cursor = s.Scan(cursor, clearBatchKeys, func(key []byte, _ Item) bool {
-			if ring.Database(key) == number {
-				names = append(names, key...)
-				ends = append(ends, len(names))
-			}
-			return true
-		})
-		from := 0
-		for _, end := range ends {
-			hash := wyhash.Sum64(names[from:end], s.seed)
-			n, i, r := s.find(names[from:end], hash)
-			s.remove(n, i, r, hash, false)
-			from = end
+	for more := true; more; {
+		more = s.removeKeysOf(number) > 0 // compaction may move keys to chunks that a pass has left behind
+	}
+}
+
+// removeKeysOf removes keys of a database in one pass over the chunks that can have them, and returns their number.
+func (s *Store) removeKeysOf(number int) (removed int) {
+	slots := ring.AllSlots
+	if number > 0 {
+		slot := int(ring.Slot(ring.Anchor(number)))
+		slots = ring.Range{First: slot, End: slot + 1}
+	}
+	var names tree.Elements
+	for n := len(s.arena.chunks) - 1; n > 0 && s.Database(number).Keys > 0; n-- { // a small database is more likely to be recent
+		c := &s.arena.chunks[n]
+		if c.isOutside(slots) {
+			continue
 		}
-		if cursor == 0 {
-			return
+		names = names[:0]
+		for r := record(c.data); len(r) > 0; r = r[r.size():] {
+			if ring.Database(r.key()) == number && !s.splitLeftovers.has(r.key()) {
+				names = tree.AppendElement(names, r.key())
+			}
+		}
+		for offset := 0; offset < len(names); {
+			var name []byte
+			name, offset = names.At(offset)
+			hash := wyhash.Sum64(name, s.seed)
+			segment, i, r := s.find(name, hash)
+			if r != nil { // otherwise the chunk had a dead record
+				s.remove(segment, i, r, hash, false)
+				removed++
+			}
 		}
 	}
+	return removed
 }
 
 // clearAndRestoreOthers copies the keys of other databases, clears the store, and restores them. If they are too large,

@@ -105,6 +105,21 @@ func TestClearLargeDatabaseKeepsRemainingKeys(t *testing.T) {
 	}))
 }
 
+func TestClearDatabaseFindsKeysThatCompactionMoves(t *testing.T) {
+	s, random := New(1), rand.New(rand.NewPCG(1, 2))
+	for round := range 30 {
+		for range 20_000 { // of different sizes, so that they leave dead records and vacant chunks
+			s.Set(inDatabase(random.IntN(3), random.IntN(5000)), make([]byte, random.IntN(300)), 0)
+		}
+		cleared := round % 3
+		others := s.Len() - s.Database(cleared).Keys
+		s.ClearDatabase(cleared)
+		require.Zero(t, s.Database(cleared).Keys)
+		require.Equal(t, others, s.Len())
+	}
+	requireInvariants(t, s)
+}
+
 func TestExpiringHashesAreCountedThroughChangesAndSplits(t *testing.T) {
 	s, random := New(1), rand.New(rand.NewPCG(1, 2))
 	for range 30_000 {
