@@ -79,7 +79,7 @@ func (in *snapshotReader) distribute(to func(key []byte) (*Store, []byte), shift
 // store. Earlier changes are not available to watchers. The caller must hold the write lock.
 func (s *Store) StartAtRevision(revision uint64) {
 	if s.undo != nil {
-		s.undo.saveTombstones(&s.tombstones)
+		s.undo.tombstones.saveAll(&s.tombstones)
 	}
 	s.revision = revision
 	for i := range s.tombstones {

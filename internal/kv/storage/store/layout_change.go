@@ -95,7 +95,7 @@ func (s *Store) ChangeLayout(c ring.LayoutChange, sourceTime int64, move func())
 	s.Feed.history, s.Feed.queues, s.revision = nil, nil, max(s.revision, c.Revision)
 	move()
 	if s.undo != nil {
-		s.undo.saveTombstones(&s.tombstones)
+		s.undo.tombstones.saveAll(&s.tombstones)
 	}
 	for i := range s.tombstones {
 		s.tombstones[i] = s.revision // any absent key may have been set and deleted in another partition

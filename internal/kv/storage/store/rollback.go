@@ -12,8 +12,8 @@ import (
 // not restored, because it is not observable.
 type undoLog struct {
 	revision, expiredKeys uint64
-	events                uint64            // Feed.events at Begin
-	tombstones            *tombstoneSummary // nil until a key is deleted
+	events                uint64 // Feed.events at Begin
+	tombstones            priorTombstones
 	keys                  []priorKey
 	patched               map[string]bool // keys whose current value an entry in keys relies on
 	headerSaved           bool            // for the change in progress
@@ -71,8 +71,8 @@ func (s *Store) Commit() {
 
 // absorb takes over the undo information of a committed inner log.
 func (l *undoLog) absorb(inner *undoLog) {
-	if l.tombstones == nil {
-		l.tombstones = inner.tombstones
+	for _, b := range inner.tombstones.buckets {
+		l.tombstones.save(b)
 	}
 	if l.cleared == nil {
 		for _, k := range inner.keys {
@@ -113,7 +113,7 @@ func (s *Store) Rollback() {
 	if s.undo = nil; b.outer != nil {
 		s.undo = &undoLog{garbageTrees: math.MaxInt} // keeps the trees that the outer log may restore from being reclaimed
 	}
-	b.saveTombstones(&s.tombstones)
+	tombstones := b.tombstones.restored(s.tombstones) // before the keys, whose removal adds to them
 	if c := b.cleared; c != nil {
 		c.undo = s.undo
 		s.table = *c
@@ -142,7 +142,7 @@ func (s *Store) Rollback() {
 	for _, m := range slices.Backward(b.metadata) {
 		s.metadata.put(m.ns, m.name, m.value)
 	}
-	s.tombstones, s.undo = *b.tombstones, b.outer
+	s.tombstones, s.undo = tombstones, b.outer
 	s.revision, s.expiredKeys = b.revision, b.expiredKeys
 	s.Feed.truncate(b.revision, b.events)
 }
@@ -188,15 +188,9 @@ func (s *Store) keepingValue(key, holder []byte, old Item, change func()) {
 	l.headerSaved = false
 }
 
-func (l *undoLog) saveTombstones(g *tombstoneSummary) {
-	if l.tombstones == nil {
-		l.tombstones = new(*g)
-	}
-}
-
 // saveTable saves the state that Clear is about to replace.
 func (l *undoLog) saveTable(s *Store) {
-	l.saveTombstones(&s.tombstones)
+	l.tombstones.saveAll(&s.tombstones)
 	if l.cleared == nil {
 		l.cleared = new(s.table)
 	}

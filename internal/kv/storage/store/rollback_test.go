@@ -122,3 +122,29 @@ func TestRenamingAColdValueLeavesItCold(t *testing.T) {
 	defer files.Close()
 	require.Equal(t, warm.Hash(), cold.Hash())
 }
+
+func TestRollbackRestoresTheTombstonesOfNestedChanges(t *testing.T) {
+	s := New(1)
+	change := func(from int) {
+		for i := from; i < from+300; i++ {
+			s.Set(inDatabase(0, i), nil, 0)
+			s.Delete(inDatabase(0, i))
+			s.Set(inDatabase(1, i), nil, 0)
+		}
+	}
+	change(0)
+	before := s.tombstones
+	s.Begin()
+	change(200)
+	between := s.tombstones
+	s.Begin()
+	change(400)
+	s.Rollback()
+	require.Equal(t, between, s.tombstones)
+	s.Begin()
+	change(600)
+	s.Clear()
+	s.Commit()
+	s.Rollback()
+	require.Equal(t, before, s.tombstones)
+}

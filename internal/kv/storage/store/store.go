@@ -134,7 +134,7 @@ func (s *Store) deleteKey(key []byte, kind ChangeKind, moved bool) bool {
 // remove removes a key's record from the index. If moved is set, its trees are not freed.
 func (s *Store) remove(n uint32, i int, r record, hash uint64, moved bool) {
 	if s.undo != nil {
-		s.undo.saveTombstones(&s.tombstones)
+		s.undo.tombstones.save(s.tombstones.bucketOf(hash))
 		s.undo.saveKey(r.key(), r)
 	}
 	s.tombstones.add(hash, r.version())

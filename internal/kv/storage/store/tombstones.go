@@ -15,6 +15,45 @@ func (ts *tombstoneSummary) add(hash, version uint64) {
 	*b = max(*b, version)
 }
 
+// tombstoneBucket is the content of one bucket.
+type tombstoneBucket struct {
+	number  int
+	version uint64
+}
+
+func (ts *tombstoneSummary) bucketOf(hash uint64) tombstoneBucket {
+	number := int(hash % tombstoneBuckets)
+	return tombstoneBucket{number, ts[number]}
+}
+
+// priorTombstones holds the buckets of a summary as they were before their first change.
+type priorTombstones struct {
+	buckets []tombstoneBucket
+	isSaved [tombstoneBuckets / 64]uint64 // a bit for each bucket
+}
+
+func (p *priorTombstones) save(b tombstoneBucket) {
+	word, bit := &p.isSaved[b.number/64], uint64(1)<<(b.number%64)
+	if *word&bit == 0 {
+		*word |= bit
+		p.buckets = append(p.buckets, b)
+	}
+}
+
+func (p *priorTombstones) saveAll(ts *tombstoneSummary) {
+	for number, version := range ts {
+		p.save(tombstoneBucket{number, version})
+	}
+}
+
+// restored returns a summary without the changes since the buckets were saved.
+func (p *priorTombstones) restored(ts tombstoneSummary) tombstoneSummary {
+	for _, b := range p.buckets {
+		ts[b.number] = b.version
+	}
+	return ts
+}
+
 // tombstoneAllKeys adds all keys to the summary before the store is cleared. If there are more keys than buckets, it
 // conservatively sets every bucket to the current revision.
 func (s *Store) tombstoneAllKeys() {
