@@ -7,8 +7,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/valuefile"
 )
 
-// sampleNodes is the number of nodes that SizeOf samples at each level of a tree.
-const sampleNodes = 256
+// sampleNodes is the number of nodes that SizeOf samples at each level of a tree. fewNodes is that number for rough estimates.
+const sampleNodes, fewNodes = 256, 16
 
 // SizeOf returns the size in bytes of a key and its value: the record, its index entry and its tree nodes. For a very
 // large collection it extrapolates from a sample of the nodes. The caller must hold the read lock.
@@ -21,15 +21,17 @@ func (tb *table) ResidentSizeOf(key []byte, it Item) int64 {
 
 // ColdBytesOf roughly estimates how much of count elements of a large collection is in files. The caller must hold the read lock.
 func (s *Store) ColdBytesOf(key []byte, count int64) int64 {
-	const sample = 16
 	it, ok := s.Head(key)
 	if !ok || !it.HasTrees() {
 		return 0
 	}
 	root := it.Collection().Trees[0]
-	cold := max(s.treeBytes(root, sample, false)-s.treeBytes(root, sample, true), 0)
+	cold := max(s.treeBytes(root, fewNodes, false)-s.treeBytes(root, fewNodes, true), 0)
 	return int64(float64(cold) * min(float64(count)/float64(max(root.Count, 1)), 1))
 }
+
+// RoughSizeOf is like SizeOf, but its sample is so small that it takes about as long as finding an element.
+func (s *Store) RoughSizeOf(key []byte, it Item) int64 { return s.sizeOf(key, it, fewNodes, false) }
 
 // ExactSizeOf is SizeOf without sampling, so removing elements never appears as growth.
 func (s *Store) ExactSizeOf(key []byte, it Item) int64 { return s.sizeOf(key, it, math.MaxInt, false) }
@@ -78,8 +80,7 @@ func (tb *table) sizeOf(key []byte, it Item, sample int, resident bool) int64 {
 func (tb *table) treeBytes(root tree.Root, sample int, resident bool) (size int64) {
 	level, nodes := []uint32{root.Node}, int64(1) // level is a sample of this level's nodes; nodes is their total
 	for height := root.Height; ; height-- {
-		var children []uint32
-		bytes := int64(0)
+		bytes, children := int64(0), 0
 		for _, id := range level {
 			if tb.partial != nil {
 				tb.partial.resolve(id)
@@ -91,20 +92,28 @@ func (tb *table) treeBytes(root tree.Root, sample int, resident bool) (size int6
 				bytes += leafStubBytes
 			}
 			if height > 0 {
-				children = append(children, tree.Children(body)...)
+				children += tree.NumChildren(body)
 			}
 		}
 		size += bytes * nodes / int64(len(level))
 		if height == 0 {
 			return size
 		}
-		nodes = nodes * int64(len(children)) / int64(len(level))
-		level = children
-		if step := len(children) / sample; step > 1 {
-			level = nil
-			for i := 0; i < len(children); i += step {
-				level = append(level, children[i])
-			}
-		}
+		nodes = nodes * int64(children) / int64(len(level))
+		level = tb.sampleChildren(level, children, sample)
 	}
+}
+
+// sampleChildren returns evenly spaced children of inner nodes, which have total children. It returns at least n, or all.
+func (tb *table) sampleChildren(parents []uint32, total, n int) []uint32 {
+	step, i := max(total/n, 1), 0
+	sample := make([]uint32, 0, total/step+1)
+	for _, id := range parents {
+		body := (*treeNodes)(tb).Node(id)
+		for ; i < tree.NumChildren(body); i += step {
+			sample = append(sample, tree.Child(body, i))
+		}
+		i -= tree.NumChildren(body)
+	}
+	return sample
 }

@@ -108,5 +108,9 @@ func memoryUsage(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Null()
 		return
 	}
-	r.Int(c.Store.SizeOf(args[2], it))
+	if len(args) == 3 {
+		r.Int(c.Store.RoughSizeOf(args[2], it))
+	} else { // clients ask for more samples than Redis's five, never for fewer
+		r.Int(c.Store.SizeOf(args[2], it))
+	}
 }
