@@ -16,7 +16,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
+	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
@@ -144,6 +146,23 @@ func (b *Batch) Next(args [][]byte) ([][]byte, bool) {
 	}
 	b.rest = rest
 	return args, true
+}
+
+// argumentLists holds the lists that All reuses.
+var argumentLists = sync.Pool{New: func() any { return new([32][]byte) }}
+
+// All returns the commands that Next has yet to return, without consuming them. The list of a command's arguments is valid only during
+// its iteration.
+func (b *Batch) All() iter.Seq[[][]byte] {
+	return func(yield func([][]byte) bool) {
+		list, rest := argumentLists.Get().(*[32][]byte), Of(b.rest)
+		args, more := rest.Next(list[:])
+		for more && yield(args) {
+			args, more = rest.Next(args)
+		}
+		clear(list[:]) // or it would keep the payload in memory
+		argumentLists.Put(list)
+	}
 }
 
 // NextIf consumes the next command and stores it in args, if it has the given name and len(args) arguments, which must be fewer than 128.

@@ -80,19 +80,19 @@ func (t *Table) Executable(args [][]byte) *Spec {
 // canRun reports whether this version can execute all commands of a program.
 func (t *Table) canRun(program *Spec, args [][]byte) bool {
 	commands, ok := program.Program(args)
-	var buf [16][]byte
-	for args = buf[:0]; ok; {
-		var more bool
-		if args, more = commands.Next(args); !more {
-			return true
-		}
+	if !ok {
+		return false
+	}
+	for args := range commands.All() {
 		if len(args) < 2 || len(args[0]) != 1 {
 			return false
 		}
 		spec := t.Executable(args[1:])
-		ok = spec != nil && program.mayContain(spec)
+		if spec == nil || !program.mayContain(spec) {
+			return false
+		}
 	}
-	return false
+	return true
 }
 
 // mayContain reports whether a command may be part of the program s.
@@ -106,11 +106,16 @@ func (s *Spec) mayContain(inner *Spec) bool {
 // forEachCommand calls f for each command of a program that this version can execute.
 func (s *Spec) forEachCommand(args [][]byte, f func(spec *Spec, args [][]byte)) {
 	commands, ok := s.Program(args)
-	for args = nil; ok; {
-		if args, ok = commands.Next(args); ok && len(args) > 1 {
-			if spec := s.table.Executable(args[1:]); spec != nil {
-				f(spec, args[1:])
-			}
+	if !ok {
+		return
+	}
+	for args := range commands.All() {
+		if len(args) < 2 {
+			continue
+		}
+		spec := s.table.Executable(args[1:])
+		if spec != nil {
+			f(spec, args[1:])
 		}
 	}
 }

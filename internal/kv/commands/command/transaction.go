@@ -259,8 +259,7 @@ func runTransaction(c *Context, args [][]byte, r *Reply) {
 func (p Program) Run(c *Context, r *Reply) {
 	r.Array(p.count)
 	proto, now, counts := r.Proto, c.Now, c.CountsLookups // a program may change these
-	var buf [16][]byte
-	for args, ok := p.commands.Next(buf[:0]); ok; args, ok = p.commands.Next(args) {
+	for args := range p.commands.All() {
 		r.Proto = args[0][0]
 		if !c.ExecuteCounted(c.Table.Executable(args[1:]), args[1:], r) {
 			break
