@@ -14,7 +14,7 @@ import (
 //   - A group has either reads or writes, and starts when the previous group is complete.
 //   - The backend executes the writes of a group in order, and orders calls for different partitions if they are Sequential.
 //   - A command that may touch any key is a group by itself. Only scripts can share one, because the backend orders those.
-//   - A transaction that writes, and uses only the keys that it names, is a write like any other.
+//   - A transaction that uses only the keys that it names is a read or a write like any other.
 //   - A single-key read that follows a write joins the group as a write: it is executed at its position in the log.
 //   - Reads run concurrently and almost always in order. Each reports the revision that it saw. If one saw an older state
 //     than an earlier read of the same partition, it and the reads after it are executed again.
@@ -77,7 +77,7 @@ func (c *conn) localConflicts(spec *command.Spec) bool {
 	case len(g.remote) == 0:
 		return false
 	case c.isOrdinaryExec(spec):
-		return !g.writes || g.barrier || c.isReplyBudgetFull()
+		return g.writes != c.multi.writes || g.barrier || c.isReplyBudgetFull()
 	}
 	return !mayRunAhead[spec.FullName]
 }

@@ -37,6 +37,7 @@ func TestReadsAndWritesOfAPipelineNeverRunConcurrently(t *testing.T) {
 		"SET a 1|MGET b c|GET d|DEL a":  {"set", "mget get", "del"},
 		"MULTI|INCR a|GET b|EXEC|SET c 1|MULTI|DEL a|EXEC|GET a": {"exec set execfree among"},
 		"GET b|MULTI|INCR a|EXEC|MULTI|GET a|EXEC|SET c 1":       {"get", "exec", "execread", "set"},
+		"GET b|MULTI|GET a|EXEC|MULTI|TTL a|EXEC|GET c":          {"get execread execread get"},
 		"SET a 1|MULTI|INCR a|SELECT 1|EXEC|SET c 1":             {"set", "exec", "set"},
 		"SET a 1|MULTI|SORT l BY * STORE m|EXEC|SET c 1":         {"set", "execnamesmore", "set"},
 		"WATCH a|MULTI|INCR a|EXEC|MULTI|INCR a|EXEC|SET c 1":    {"watch", "exec", "exec set"},
@@ -69,4 +70,11 @@ func TestAReadThatOvertookAnEarlierOneIsRepeated(t *testing.T) {
 	c := dial(t, address)
 	c.send("GET n\r\nGET n\r\nGET n\r\n")
 	c.expect("$1\r\n2\r\n$1\r\n4\r\n$1\r\n5\r\n")
+}
+
+func TestATransactionThatOvertookAnEarlierReadIsRepeated(t *testing.T) {
+	_, address := startServer(t, reversingBackend{newFakeBackend()}, Options{})
+	c := dial(t, address)
+	c.send("GET n\r\nMULTI\r\nGET n\r\nEXEC\r\nGET n\r\n")
+	c.expect("$1\r\n2\r\n+OK\r\n+QUEUED\r\n*1\r\n$1\r\n4\r\n$1\r\n5\r\n")
 }

@@ -11,7 +11,7 @@ type step struct {
 	forbidden func() bool
 	// track, if set, registers the call for client-side caching in place of conn.tracking.
 	track func(*command.Call)
-	// isOrdinary is set if the call can share a group like any other write: neither it nor done changes the state of the connection.
+	// isOrdinary is set if the call can share a group like any other: neither it nor done changes the state of the connection.
 	isOrdinary bool
 
 	call *command.Call

@@ -294,11 +294,11 @@ func (c *conn) usesOnlyItsKeys(spec *command.Spec, args [][]byte) bool {
 	return spec.FitsTransaction() && !spec.MayAccessUndeclared && !c.isBarrier(spec, args) && namesKeys(spec, args)
 }
 
-// isOrdinaryExec reports whether a command is an EXEC that can share a group, and so a log entry, with other writes. One with watched keys
+// isOrdinaryExec reports whether a command is an EXEC that can share a group with other writes, or other reads. One with watched keys
 // follows a read of its client anyway. A large one holds memory that the next would count as its own.
 func (c *conn) isOrdinaryExec(spec *command.Spec) bool {
 	t := c.multi
-	if spec != execSpec || t == nil || !t.writes || t.isSpecial || t.aborted || t.user != c.user {
+	if spec != execSpec || t == nil || t.keyed.Len() == 0 || t.isSpecial || t.aborted || t.user != c.user {
 		return false
 	}
 	return len(c.watched) == 0 && c.tracking == nil && c.requests.queue.Reserved() == 0
