@@ -127,6 +127,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/limits/budget
             - github.com/ringkv/ringkv/internal/kv/search/wire # and nothing else of search, since no index may decide how an entry applies
             - github.com/ringkv/ringkv/internal/kv/storage/bloom
+            - github.com/ringkv/ringkv/internal/kv/storage/buffers
             - github.com/ringkv/ringkv/internal/kv/storage/document
             - github.com/ringkv/ringkv/internal/kv/storage/heapguard
             - github.com/ringkv/ringkv/internal/kv/storage/keyspace

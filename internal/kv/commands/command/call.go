@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/storage/buffers"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -81,8 +82,9 @@ type Call struct {
 	// waiter. It must not block.
 	OnComplete func(*Call)
 
-	beforeFinish func(*Call) // see BeforeFinish
-	allowance    Allowance   // see Charge
+	beforeFinish func(*Call)  // see BeforeFinish
+	allowance    Allowance    // see Charge
+	loan         buffers.Loan // see FreeReply
 	state        atomic.Uint32
 	wake         chan struct{}
 }
@@ -274,6 +276,7 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Ordered, c.ReadAt, c.FirstTried, c.Loads, c.WasCold = false, Position{}, 0, nil, false
 	c.Admitted, c.Micros = false, 0
 	c.Out = Reply{Buf: c.Out.Buf[:0], Proto: proto}
+	c.loan.Forget()
 	if c.wake == nil {
 		c.wake = make(chan struct{}, 1)
 	}

@@ -230,6 +230,12 @@ func (c *Context) ShouldOffload(elements int) bool {
 	return c.needsOffload
 }
 
+// OffloadsItself reports whether a call may start on a goroutine that serves other clients: it is only proposed there, or asks
+// ShouldOffload. That holds for the commands with keys, and for the reads of a whole database.
+func (s *Spec) OffloadsItself() bool {
+	return s.HasKeys() || (s.Flags&DatabaseWide != 0 && !s.IsWrite())
+}
+
 // ContextPool is a pool of contexts that lets reads run without allocating. The zero value is ready to use, and it is safe
 // for concurrent use.
 type ContextPool struct {

@@ -75,7 +75,7 @@ func DatabaseArg(arg []byte, invalid string, r *Reply) (database int, ok bool) {
 //
 // where the anchor key identifies a single-partition database; see ring.Anchor.
 var (
-	inDatabaseReadSpec  = inDatabaseSpec("ringkv.inside", ReadOnly|Heavy)
+	inDatabaseReadSpec  = inDatabaseSpec("ringkv.inside", ReadOnly)
 	inDatabaseWriteSpec = inDatabaseSpec("ringkv.insidewrite", Write)
 )
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/ringkv/ringkv/internal/kv/storage/buffers"
 	"github.com/ringkv/ringkv/internal/kv/storage/heapguard"
 )
 
@@ -31,13 +32,14 @@ const (
 
 // metering is the memory accounting state of a Reply.
 type metering struct {
-	allowance *Allowance // nil: the memory is not charged
-	charged   int64      // for the current buffer
-	working   int64      // see ReserveWork
-	skipped   int        // bytes of the current read that were counted instead of stored
-	start     int        // where the reply of the current read begins
-	dropped   int        // bytes of earlier reads that were replaced by errors
-	limit     int        // if nonzero, overrides MaxReplyBytes
+	allowance *Allowance    // nil: the memory is not charged
+	loan      *buffers.Loan // nil unless a read is running; see Call.FreeReply
+	charged   int64         // for the current buffer
+	working   int64         // see ReserveWork
+	skipped   int           // bytes of the current read that were counted instead of stored
+	start     int           // where the reply of the current read begins
+	dropped   int           // bytes of earlier reads that were replaced by errors
+	limit     int           // if nonzero, overrides MaxReplyBytes
 	growth    growthPolicy
 	overdraws bool // see Lock.Overdraws
 	hasWorked bool // the current read has reserved working memory
@@ -181,7 +183,7 @@ func (r *Reply) resize(size int, force bool) bool {
 		return false
 	}
 	heapguard.Before(size)
-	r.Buf = append(make([]byte, 0, size), r.Buf...)
+	r.Buf = append(r.loan.Get(size), r.Buf...)
 	if r.growth == growIfAllowed {
 		r.charged -= r.charged / int64(r.allowance.copies) // a write cannot wait for the old buffer to be collected
 	}
@@ -208,12 +210,18 @@ func (r *Reply) uncharge() {
 func (c *Call) runRead(ctx *Context) {
 	r := &c.Out
 	r.growth, r.start = growMeasured, 0
-	r.hasWorked = false
+	r.hasWorked, r.loan = false, &c.loan
 	c.Run(ctx)
 	if r.skipped > 0 || r.charged > 0 {
 		c.finishRead(ctx)
 	}
-	r.growth = growAlways
+	r.growth, r.loan = growAlways, nil
+}
+
+// FreeReply drops the reply of a complete call. Other calls may reuse its memory, so nothing may refer to any part of it.
+func (c *Call) FreeReply() {
+	c.Out.Buf = nil
+	c.loan.Return()
 }
 
 // finishRead handles a long reply after the first run of a read, running the read again if necessary.

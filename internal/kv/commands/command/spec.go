@@ -200,9 +200,6 @@ const (
 	ClusterOnly
 	// Debugging commands are rejected unless the server is configured to allow them.
 	Debugging
-	// Heavy commands may be slow despite having few keys, so they must not run on an event loop shared with other
-	// clients.
-	Heavy
 	// CountsHits marks commands that reply with the values of their keys, or null, from which keyspace hits and misses are
 	// counted.
 	CountsHits

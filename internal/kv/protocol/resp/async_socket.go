@@ -4,6 +4,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/buffers"
 )
 
 // asyncSocket is a clientSocket for a net.Conn, whose writes block. A TLS write cannot be interrupted and resumed, so a
@@ -67,12 +69,12 @@ func (s *asyncSocket) start(b []byte) {
 	if len(b) > size {
 		size = maxRetainedOutput
 	}
-	buf := append(getInputBuffer(size), b[:min(len(b), size)]...)
+	buf := append(buffers.Get(size), b[:min(len(b), size)]...)
 	s.inFlight = true
 	s.overdue.Store(false)
 	go func() {
 		n, err := s.Conn.Write(buf)
-		putInputBuffer(buf)
+		buffers.Put(buf)
 		s.done <- writeResult{n, err}
 		if s.overdue.Load() {
 			s.onWritable()

@@ -1,6 +1,9 @@
 package resp
 
-import "github.com/ringkv/ringkv/internal/kv/limits/budget"
+import (
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
+	"github.com/ringkv/ringkv/internal/kv/storage/buffers"
+)
 
 // queueChunkBytes is the size of the chunks of a byteQueue. Only chunks of this size are charged to the budget.
 const queueChunkBytes = maxRetainedInput
@@ -27,7 +30,7 @@ func (q *byteQueue) grow(size int) {
 	if size == queueChunkBytes {
 		q.account.Force(queueChunkBytes)
 	}
-	q.chunks = append(q.chunks, getInputBuffer(size))
+	q.chunks = append(q.chunks, buffers.Get(size))
 }
 
 // commit adds the first n bytes of the tail to the queue.
@@ -50,7 +53,7 @@ func (q *byteQueue) consume(n int) {
 		if cap(q.chunks[0]) == queueChunkBytes {
 			q.account.Release(queueChunkBytes)
 		}
-		putInputBuffer(q.chunks[0])
+		buffers.Put(q.chunks[0])
 		q.chunks[0] = nil
 		q.chunks, q.head = q.chunks[1:], 0
 	}

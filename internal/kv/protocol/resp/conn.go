@@ -4,9 +4,11 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+	"weak"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/protocol/tracking"
@@ -77,6 +79,7 @@ type conn struct {
 	parser     parser
 	slab       [][]byte // arguments of the commands being served
 	calls      []*command.Call
+	allCalls   weak.Pointer[[]*command.Call] // calls before it was last cut to maxRetainedCalls, unless that has been collected
 	group      commandGroup
 	out        []byte    // buffered replies
 	unsent     []byte    // the part of out, or of one long reply, that is not yet written
@@ -300,7 +303,8 @@ func (c *conn) trimBuffers() {
 		c.slab = nil
 	}
 	if len(c.calls) > maxRetainedCalls {
-		c.calls = append([]*command.Call(nil), c.calls[:maxRetainedCalls]...)
+		c.allCalls = weak.Make(new(c.calls))
+		c.calls = slices.Clone(c.calls[:maxRetainedCalls])
 	}
 	unparsed := len(c.parser.buf) - c.parser.start
 	c.unparsed.Store(int64(unparsed))
@@ -357,6 +361,12 @@ func (c *conn) discardInput() need {
 
 // resetCall returns the group's i-th call, initialized for a new command.
 func (c *conn) resetCall(i int, spec *command.Spec, args [][]byte) *command.Call {
+	if i == maxRetainedCalls && i == len(c.calls) {
+		all := c.allCalls.Value()
+		if all != nil {
+			c.calls = *all
+		}
+	}
 	if i == len(c.calls) {
 		c.calls = append(c.calls, command.NewCall(spec, args, c.proto))
 		return c.calls[i]

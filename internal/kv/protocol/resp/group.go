@@ -297,7 +297,7 @@ func (c *conn) execute() bool {
 // submit passes calls to the backend.
 func (c *conn) submit(calls []*command.Call) {
 	c.inFlight.Add(int32(len(calls)))
-	if last := calls[len(calls)-1].Spec; c.inline || last.HasKeys() && last.Flags&command.Heavy == 0 {
+	if c.inline || calls[len(calls)-1].Spec.OffloadsItself() {
 		c.driver.submit(calls)
 	} else { // the command may be slow, so do not block other connections
 		go c.server.options.Backend.Submit(slices.Clone(calls))
@@ -392,7 +392,7 @@ func (c *conn) endGroup() {
 	}
 	for _, call := range c.calls[:g.size] {
 		if cap(call.Out.Buf) > maxRetainedReply || call.WasCold {
-			call.Out.Buf = nil
+			call.FreeReply()
 		}
 	}
 	c.releaseGroup()

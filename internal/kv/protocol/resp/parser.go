@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/buffers"
 )
 
 const (
@@ -70,8 +72,8 @@ func (p *parser) readBuffer() []byte {
 // resize moves the unparsed input to a buffer of another size.
 func (p *parser) resize(size int) {
 	old := p.buf
-	p.moveTo(getInputBuffer(size))
-	putInputBuffer(old)
+	p.moveTo(buffers.Get(size))
+	buffers.Put(old)
 }
 
 // moveTo moves the unparsed input to the start of buf.

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
@@ -22,7 +23,11 @@ func dump(c *command.Context, args [][]byte, r *command.Reply) {
 	if it.Kind != store.String && c.ShouldOffload(int(it.Collection().Trees[0].Count)) {
 		return
 	}
-	if size := min(c.Store.SizeOf(args[1], it), command.MaxReplyBytes); size > unchargedDumpBytes {
+	size := min(c.Store.SizeOf(args[1], it), command.MaxReplyBytes)
+	if size > unchargedDumpBytes {
+		if c.ShouldOffload(math.MaxInt) {
+			return
+		}
 		if work := 2 * size; !r.ReserveWork(work, work) { // the payload, and the buffers from which it grows
 			r.Error("OOM not enough memory to serialize the value: try again later")
 			return

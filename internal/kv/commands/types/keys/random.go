@@ -42,6 +42,9 @@ func anyKey(c *command.Context) (key []byte, found bool) {
 			return key, true
 		}
 	}
+	if c.ShouldOffload(c.Store.Len()) {
+		return nil, false
+	}
 	take := func(k []byte, it store.Item) bool {
 		if !it.Expired(c.Now) && ring.Database(k) == c.Database {
 			key, found = k, true

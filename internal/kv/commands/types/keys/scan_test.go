@@ -52,11 +52,13 @@ func TestSlowReadsAreDeferred(t *testing.T) {
 		catalogtest.Run(t, c, "GEOADD", "places", fmt.Sprint(float64(i)/10), "50", fmt.Sprint(i))
 	}
 	catalogtest.Run(t, c, "SETBIT", "bits", "16000000", "1")
+	catalogtest.Run(t, c, "SETBIT", "text", "8000", "1")
 	for line, takesLong := range map[string]bool{
 		"KEYS none": true, "SCAN 0 COUNT 4000": true, "SCAN 0": false,
 		"SUNION set few": true, "SDIFF set few": true, "SINTER set set": true, "SINTER set few": false, "SINTERCARD 2 set set": true,
 		"ZUNION 2 sorted few": true, "ZINTERCARD 2 sorted sorted": true, "LPOS list 1": true, "LPOS list 1 MAXLEN 10": false,
-		"SORT_RO list": true, "DUMP hash": true, "DUMP few": false,
+		"SORT_RO list": true, "DUMP hash": true, "DUMP few": false, "DUMP bits": true,
+		"LCS text text LEN": true, "LCS key:1 text": false, "RANDOMKEY": false,
 		"GEOSEARCH places FROMMEMBER 9 BYRADIUS 9999 KM": true, "GEOSEARCH places FROMMEMBER 9 BYRADIUS 20 KM": false,
 		"PFCOUNT a b c d e": true, "PFCOUNT a b": false, "BITCOUNT bits": true, "BITCOUNT bits 0 1000": false, "BITPOS bits 1": true,
 		"BITPOS bits 1 1999999":  false,

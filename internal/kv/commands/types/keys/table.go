@@ -202,7 +202,7 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "dump", Arity: 2, Group: "generic",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
+		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      dump,
 		Docs: command.Docs{

@@ -150,7 +150,7 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "lpos", Arity: -3, Format: format, Group: "list",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
+		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      lPos,
 		Docs: command.Docs{

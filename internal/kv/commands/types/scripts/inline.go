@@ -30,7 +30,7 @@ func limitInline(c *command.Context, env *lua.Env) bool {
 	return !c.ShouldOffload(0)
 }
 
-// mayBeSlow reports whether a command relies on never running inline. The others ask command.Context.ShouldOffload.
+// mayBeSlow reports whether a command relies on never running inline.
 func mayBeSlow(spec *command.Spec) bool {
-	return spec != nil && spec.Scope != command.Connection && (spec.Flags&command.Heavy != 0 || !spec.HasKeys())
+	return spec != nil && spec.Scope != command.Connection && !spec.OffloadsItself()
 }

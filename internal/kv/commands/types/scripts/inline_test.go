@@ -34,7 +34,7 @@ func TestOnlyBriefScriptsRunInline(t *testing.T) {
 		{"return #redis.call('lrange', 'list', 0, 9)", ":10", true},
 		{"return #redis.call('lrange', 'list', 0, -1)", ":2000", false},
 		{"local ok, all = pcall(redis.call, 'lrange', 'list', 0, -1) return ok and #all or 0", ":2000", false},
-		{"return #redis.call('keys', '*')", ":1", false},
+		{"return #redis.call('keys', '*')", ":1", true},
 		{"local n = 0 for i = 1, 10000 do n = n + 1 end return n", ":10000", false},
 	} {
 		reply, isInline := read(new(command.ContextPool), c, each.script)

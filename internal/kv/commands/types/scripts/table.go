@@ -23,7 +23,7 @@ const (
 func runSpec(name, syntax, since, summary string, flags command.Flags, keys command.KeyFlags, difference string) *command.Spec {
 	return &command.Spec{
 		Name: name, Arity: -3, Format: format, Group: "scripting",
-		Flags: flags | command.NoScript | command.Stale | command.SkipMonitor | command.NoMandatoryKeys | command.Heavy, Scope: command.Key,
+		Flags: flags | command.NoScript | command.Stale | command.SkipMonitor | command.NoMandatoryKeys, Scope: command.Key,
 		KeySpecs: []command.KeySpec{{Flags: keys, Begin: 2, Step: 1, ByCount: true}},
 		Run:      runUnprepared,
 		Docs:     command.Docs{Syntax: syntax, Since: since, Complexity: "Depends on the script", Summary: summary, Difference: difference},

@@ -127,7 +127,7 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "sinter", Arity: -2, Format: format, Group: "set",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
+		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      inter,
 		Cost:     visits(interVisits).from(1),
@@ -141,7 +141,7 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "sintercard", Arity: -3, Format: format, Group: "set",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
+		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: []command.KeySpec{{Flags: command.KeyRO | command.KeyAccess, Begin: 1, Step: 1, ByCount: true}},
 		Run:      interCount,
 		Cost:     interCountCost,
@@ -167,7 +167,7 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "sunion", Arity: -2, Format: format, Group: "set",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
+		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      union,
 		Cost:     unionCost,
@@ -194,7 +194,7 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "sdiff", Arity: -2, Format: format, Group: "set",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
+		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      diff,
 		Cost:     visits(diffVisits).from(1),

@@ -12,7 +12,7 @@ const (
 var combiningCommands = []*command.Spec{
 	{
 		Name: "zunion", Arity: -3, Format: format, Group: "sorted-set",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
+		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      zUnion, OptionFormat: aggregateFormat,
 		Cost: costOf(unionWork, 1),
@@ -25,7 +25,7 @@ var combiningCommands = []*command.Spec{
 	},
 	{
 		Name: "zinter", Arity: -3, Format: format, Group: "sorted-set",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
+		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      zInter, OptionFormat: aggregateFormat,
 		Cost: costOf(interWork, 1),
@@ -38,7 +38,7 @@ var combiningCommands = []*command.Spec{
 	},
 	{
 		Name: "zdiff", Arity: -3, Format: format, Group: "sorted-set",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
+		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      zDiff,
 		Cost:     costOf(diffWork, 1),
@@ -51,7 +51,7 @@ var combiningCommands = []*command.Spec{
 	},
 	{
 		Name: "zintercard", Arity: -3, Format: format, Group: "sorted-set",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
+		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: countedKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      interCount,
 		Cost:     interCountCost,

@@ -31,7 +31,7 @@ func sortFormat(args [][]byte) int {
 var Commands = []*command.Spec{
 	{
 		Name: "sort", Arity: -2, Format: formats.Collections, Group: "generic",
-		Flags: command.Write | command.DenyOOM | command.Heavy, Scope: command.Key, Category: category,
+		Flags: command.Write | command.DenyOOM, Scope: command.Key, Category: category,
 		KeySpecs: append(readKeySpecs, command.KeySpec{
 			Flags: command.KeyOW | command.KeyUpdate, Begin: 2, Step: 1, After: "STORE", Skip: map[string]int{"BY": 1, "GET": 1, "LIMIT": 2},
 			Notes: "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument array",
@@ -49,7 +49,7 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "sort_ro", Arity: -2, Format: formats.Collections, Group: "generic",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key, Category: category,
+		Flags: command.ReadOnly, Scope: command.Key, Category: category,
 		KeySpecs:            readKeySpecs,
 		Run:                 sortAndReply,
 		CrossPartitionHooks: command.CrossPartitionHooks{MayAccessUndeclared: true, AccessesUndeclared: leavesSlot},

@@ -58,6 +58,9 @@ func lcs(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	const cellsPerStep = 32
+	if c.ShouldOffload((len(a) + 1) * (len(b) + 1) / cellsPerStep) {
+		return
+	}
 	c.CountWork(int64(len(a) * len(b) / cellsPerStep))
 	t := newLCSTable(a, b)
 	switch {

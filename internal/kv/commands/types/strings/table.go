@@ -215,7 +215,7 @@ var stringCommands = []*command.Spec{
 	},
 	{
 		Name: "lcs", Arity: -3, Group: "string",
-		Flags: command.ReadOnly | command.Heavy, Scope: command.Key,
+		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: []command.KeySpec{{Flags: command.KeyRO | command.KeyAccess, Begin: 1, Last: 1, Step: 1}},
 		Run:      lcs,
 		Docs: command.Docs{
