@@ -21,10 +21,14 @@ func (a *area) test() func(p point) (meters float64, ok bool) {
 	center := originAt(a.center)
 	if a.isBox {
 		return func(p point) (float64, bool) {
-			if latitudeDistance(center.latitude, p.latitude) > a.height/2 || distance(point{center.longitude, p.latitude}, p) > a.width/2 {
+			if latitudeDistance(center.latitude, p.latitude) > a.height/2 {
 				return 0, false
 			}
-			return center.distanceTo(p), true
+			way := center.arcTo(p)
+			if way.width() > a.width/2 {
+				return 0, false
+			}
+			return way.length(), true
 		}
 	}
 	lonDelta, latDelta := a.reach()
@@ -33,7 +37,7 @@ func (a *area) test() func(p point) (meters float64, ok bool) {
 		if math.Abs(p.latitude-center.latitude) > latDelta || min(apart, 2*maxLongitude-apart) > lonDelta {
 			return 0, false
 		}
-		meters := center.distanceTo(p)
+		meters := center.arcTo(p).length()
 		return meters, meters <= a.radius
 	}
 }

@@ -68,7 +68,7 @@ func gather(x uint64) uint32 {
 }
 
 // distance returns the great-circle distance between two points in meters.
-func distance(a, b point) float64 { return originAt(a).distanceTo(b) }
+func distance(a, b point) float64 { return originAt(a).arcTo(b).length() }
 
 // origin is a point from which many distances are measured.
 type origin struct {
@@ -78,15 +78,34 @@ type origin struct {
 
 func originAt(p point) origin { return origin{p, cosine(radians(p.latitude))} }
 
-func (a origin) distanceTo(b point) float64 {
-	lonA, lonB := radians(a.longitude), radians(b.longitude)
-	v := sine((lonB - lonA) / 2)
-	if v == 0 {
-		return latitudeDistance(a.latitude, b.latitude)
+// arc holds the terms of the haversine formula that an arc has in common with the one along the latitude of its end.
+type arc struct {
+	from, to origin
+	// sinLongitudes is the sine of half the difference in longitude.
+	sinLongitudes float64
+}
+
+func (o origin) arcTo(p point) arc {
+	return arc{o, originAt(p), sine((radians(p.longitude) - radians(o.longitude)) / 2)}
+}
+
+// length returns the length of the arc in meters.
+func (a arc) length() float64 {
+	if a.sinLongitudes == 0 {
+		return latitudeDistance(a.from.latitude, a.to.latitude)
 	}
-	latA, latB := radians(a.latitude), radians(b.latitude)
-	u := sine((latB - latA) / 2)
-	x := mul(u, u) + mul(mul(mul(a.cosLatitude, cosine(latB)), v), v)
+	u := sine((radians(a.to.latitude) - radians(a.from.latitude)) / 2)
+	return haversine(u, a.from.cosLatitude, a.to.cosLatitude, a.sinLongitudes)
+}
+
+// width returns the length that the arc would have if it started at the latitude of its end.
+func (a arc) width() float64 {
+	return haversine(0, a.to.cosLatitude, a.to.cosLatitude, a.sinLongitudes)
+}
+
+// haversine returns a distance in meters, given the sines u and v of half the differences in latitude and longitude.
+func haversine(u, cosFrom, cosTo, v float64) float64 {
+	x := mul(u, u) + mul(mul(mul(cosFrom, cosTo), v), v)
 	return mul(2*earthRadius, arcSine(min(1, math.Sqrt(x))))
 }
 

@@ -355,11 +355,13 @@ func combineBits(value, other []byte, combine func(a, b uint64) uint64) {
 	constant := combine(0, 0)
 	ofA, ofB := combine(ones, 0)^constant, combine(0, ones)^constant
 	ofBoth := combine(ones, ones) ^ ofA ^ ofB ^ constant
-	for ; len(value) >= 8 && len(other) >= 8; value, other = value[8:], other[8:] {
-		a, b := binary.LittleEndian.Uint64(value), binary.LittleEndian.Uint64(other)
-		binary.LittleEndian.PutUint64(value, constant^(a&ofA)^(b&ofB)^(a&b&ofBoth))
+	common := min(len(value), len(other)) &^ 7
+	for i := 0; i < common; i += 8 {
+		word := value[i : i+8 : i+8]
+		a, b := binary.LittleEndian.Uint64(word), binary.LittleEndian.Uint64(other[i:i+8:i+8])
+		binary.LittleEndian.PutUint64(word, constant^(a&ofA)^(b&ofB)^(a&b&ofBoth))
 	}
-	for i := range value {
+	for i := common; i < len(value); i++ {
 		value[i] = byte(combine(uint64(value[i]), uint64(byteAt(other, i))))
 	}
 }
