@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bufio"
 	"encoding/base64"
 	"net/http"
 	"strconv"
@@ -12,6 +13,9 @@ import (
 
 // ndjsonType is the content type of responses with one JSON object per line.
 const ndjsonType = "application/x-ndjson"
+
+// listBufferBytes is how much of a listing is sent at a time. The server's own buffer would take a system call for every 4 KiB.
+const listBufferBytes = 32 << 10
 
 // itemJSON is the JSON form of a key and its value. Each is text if it is valid UTF-8, and base64 otherwise.
 type itemJSON struct {
@@ -64,7 +68,8 @@ func (h *restHandler) list(w http.ResponseWriter, r *http.Request) {
 	if values {
 		mode, database = allValues, h.database
 	}
-	out := newLineWriter(r.Context(), w)
+	buffered := bufio.NewWriterSize(w, listBufferBytes)
+	out := newLineWriter(r.Context(), buffered)
 	started := false
 	var page []byte
 	scanErr := h.service.scan(r.Context(), req, mode, options, func(items []*kvv1.KeyValue, token []byte) error {
@@ -87,7 +92,7 @@ func (h *restHandler) list(w http.ResponseWriter, r *http.Request) {
 				return err
 			}
 		}
-		return nil
+		return buffered.Flush()
 	})
 	switch {
 	case scanErr != nil && !started:
@@ -95,7 +100,7 @@ func (h *restHandler) list(w http.ResponseWriter, r *http.Request) {
 	case scanErr != nil:
 		panic(http.ErrAbortHandler) // a list that ends early must not look complete
 	case len(page) > 0:
-		_ = out.encode(itemJSON{Page: base64.RawURLEncoding.EncodeToString(page)}) // fails only if the client has disconnected
+		_ = encodeJSON(w, itemJSON{Page: base64.RawURLEncoding.EncodeToString(page)}) // fails only if the client has disconnected
 	}
 }
 
