@@ -53,7 +53,11 @@ func (r *run) measureWidth(ctx context.Context) (err error) {
 	}
 	w.fail("interfaces", w.measureInterfaces(ctx))
 	w.fail("tools", w.measureTools(ctx))
-	return errors.Join(w.writeReport(), errors.Join(w.failures...), ctx.Err())
+	err = errors.Join(w.writeReport(), errors.Join(w.failures...), ctx.Err())
+	if err != nil || r.cases != "" {
+		return err
+	}
+	return w.writeChart()
 }
 
 // fail records an error, which does not end the run.

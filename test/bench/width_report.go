@@ -59,37 +59,59 @@ func (w *widthRun) writeReport() error {
 	return os.WriteFile(name, []byte(b.String()), 0o644)
 }
 
-// summarizeWidth returns a table of the ratios by suite, and of all commands by mode.
-func summarizeWidth(rows []widthRow) string {
-	var suites, modes []string
-	ratios := map[string][]float64{}
-	add := func(names *[]string, name string, ratio float64) {
-		if ratios[name] == nil {
-			*names = append(*names, name)
-		}
-		ratios[name] = append(ratios[name], ratio)
+// writeChart replaces the chart of the performance page.
+func (w *widthRun) writeChart() error {
+	ofRedis := slices.DeleteFunc(groupRatios(w.rows), func(g ratioGroup) bool { return g.name == interfacesSuite })
+	m := w.results.Machine
+	caption := fmt.Sprintf("Up to 1, ringkv takes no more than Redis %s. The mean is geometric. Commit %s, seed %d, %s.",
+		m.Redis, m.Commit, w.seed, m.processors())
+	return os.WriteFile(filepath.Join(w.docs, widthChartFile), []byte(widthChart(ofRedis, caption)), 0o644)
+}
+
+// ratioGroup holds the ratios of a suite, or of all commands in one mode.
+type ratioGroup struct {
+	name   string
+	ratios []float64
+}
+
+func (g ratioGroup) geometricMean() float64 {
+	logs := 0.0
+	for _, ratio := range g.ratios {
+		logs += math.Log(ratio)
 	}
+	return math.Exp(logs / float64(len(g.ratios)))
+}
+
+// groupRatios returns the groups of the suites, and then those of the modes.
+func groupRatios(rows []widthRow) []ratioGroup {
+	add := func(groups []ratioGroup, name string, ratio float64) []ratioGroup {
+		i := slices.IndexFunc(groups, func(g ratioGroup) bool { return g.name == name })
+		if i < 0 {
+			return append(groups, ratioGroup{name, []float64{ratio}})
+		}
+		groups[i].ratios = append(groups[i].ratios, ratio)
+		return groups
+	}
+	var suites, modes []ratioGroup
 	for _, r := range rows {
 		if r.Baseline == 0 {
 			continue
 		}
-		add(&suites, r.Suite, r.ratio())
+		suites = add(suites, r.Suite, r.ratio())
 		if r.Suite != interfacesSuite && r.Suite != toolsSuite {
-			add(&modes, "all commands, "+r.Mode, r.ratio())
+			modes = add(modes, "all commands, "+r.Mode, r.ratio())
 		}
 	}
+	return append(suites, modes...)
+}
+
+// summarizeWidth returns a table of the groups.
+func summarizeWidth(rows []widthRow) string {
 	var b strings.Builder
 	b.WriteString("| Cases | Number | Geometric mean of the ratios | Above 2 | Worst |\n|---|---|---|---|---|\n")
-	for _, name := range slices.Concat(suites, modes) {
-		logs, slow := 0.0, 0
-		for _, ratio := range ratios[name] {
-			logs += math.Log(ratio)
-			if ratio > 2 {
-				slow++
-			}
-		}
-		n := len(ratios[name])
-		fmt.Fprintf(&b, "| %s | %d | %.2f | %d | %.1f |\n", name, n, math.Exp(logs/float64(n)), slow, slices.Max(ratios[name]))
+	for _, g := range groupRatios(rows) {
+		slow := slices.DeleteFunc(slices.Clone(g.ratios), func(ratio float64) bool { return ratio <= 2 })
+		fmt.Fprintf(&b, "| %s | %d | %.2f | %d | %.1f |\n", g.name, len(g.ratios), g.geometricMean(), len(slow), slices.Max(g.ratios))
 	}
 	return b.String()
 }
