@@ -82,7 +82,7 @@ func (g ratioGroup) geometricMean() float64 {
 	return math.Exp(logs / float64(len(g.ratios)))
 }
 
-// groupRatios returns the groups of the suites, and then those of the modes.
+// groupRatios returns a group for each suite, and then one for each mode.
 func groupRatios(rows []widthRow) []ratioGroup {
 	add := func(groups []ratioGroup, name string, ratio float64) []ratioGroup {
 		i := slices.IndexFunc(groups, func(g ratioGroup) bool { return g.name == name })

@@ -231,7 +231,7 @@ func (c *Context) ShouldOffload(elements int) bool {
 }
 
 // OffloadsItself reports whether a call may start on a goroutine that serves other clients: it is only proposed there, or asks
-// ShouldOffload. That holds for the commands with keys, and for the reads of a whole database.
+// ShouldOffload. That holds for the commands with keys, and for the reads that visit all keys.
 func (s *Spec) OffloadsItself() bool {
 	return s.HasKeys() || (s.Flags&DatabaseWide != 0 && !s.IsWrite())
 }

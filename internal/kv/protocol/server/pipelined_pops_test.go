@@ -38,7 +38,8 @@ func TestPipelinedPopsReplyAsTheyDoOneByOne(t *testing.T) {
 
 func TestPipelinedPopDoesNotOvertakeABlockedClient(t *testing.T) {
 	onEveryPath(t, func(t *testing.T, n *nodetest.Node) {
-		c, blocked, served := dial(t, n, "RPUSH {q}ready 1"), dial(t, n), make(chan string)
+		c, blocked := dial(t, n, "RPUSH {q}ready 1"), dial(t, n)
+		served := make(chan string)
 		go func() { served <- blocked.do("BLPOP", "{q}jobs", "0") }()
 		isBlocked := func() bool { return strings.Contains(c.do("INFO", "clients"), "blocked_clients:1") }
 		require.Eventually(t, isBlocked, nodetest.Timeout, time.Millisecond)

@@ -22,7 +22,7 @@ type class struct {
 
 var classes [(maxBits - minBits) << stepBits]class
 
-// classOf returns the class of the smallest buffers with at least n bytes, and their size. It returns nil and n if there are none.
+// classOf returns the class of the smallest buffers with at least n bytes, and their size. It returns nil and n if no class fits.
 func classOf(n int) (c *class, size int) {
 	if n <= 1<<minBits || n > 1<<maxBits {
 		return nil, n
@@ -56,7 +56,8 @@ func Get(n int) []byte {
 	if c == nil {
 		return make([]byte, 0, n)
 	}
-	if first := c.take(); first != nil {
+	first := c.take()
+	if first != nil {
 		return unsafe.Slice(first, size)[:0:n]
 	}
 	return make([]byte, 0, size)[:0:n]

@@ -67,8 +67,8 @@ const (
 )
 
 // ClearDatabase removes all keys of a database. It takes constant time if the store has no other keys. Otherwise it
-// either deletes the database's keys or clears the store and restores the others, whichever touches
-// fewer keys. The caller must hold the write lock.
+// either deletes the database's keys or clears the store and restores the others, whichever touches fewer keys. The
+// caller must hold the write lock.
 func (s *Store) ClearDatabase(number int) {
 	keys := s.Database(number).Keys
 	switch {
